@@ -193,10 +193,16 @@ func (p *Project) misfits(ctx context.Context, made []HandMade, known reconcile.
 		return nil, err
 	}
 	found := map[string]error{}
-	for _, h := range made {
-		if slices.Contains(outdated, h.Name) && !service.Meant(p.spec, h.Name) {
-			found[h.Part] = fmt.Errorf("the container %s has other options", h.Name)
+	for _, name := range outdated {
+		if service.Meant(p.spec, name) {
+			continue
 		}
+		differs := fmt.Errorf("the container %s has other options", name)
+		i := slices.IndexFunc(made, func(h HandMade) bool { return h.Name == name })
+		if i < 0 { // it may have been renamed meanwhile, so no part is known to fit
+			return nil, differs
+		}
+		found[made[i].Part] = differs
 	}
 	for part, differences := range changes.unknownOf {
 		found[part] = errors.New(differences.Summary())

@@ -47,7 +47,7 @@ func (p *Project) Mixed() bool {
 // keepOrigins gives the files of next to the parts whose new containers fit them. The others keep what they have, also when
 // those files are accepted.
 func (p *Project) keepOrigins(next *Project, fitting []string, made []HandMade) error {
-	if !slices.ContainsFunc(next.Parts(), func(part string) bool { return !slices.Contains(fitting, part) }) {
+	if containsAll(fitting, next.Parts()) {
 		return p.DropOrigins()
 	}
 	if err := os.MkdirAll(p.originsDir(), 0o700); err != nil {
