@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
 
 func (a *agent) invitation() string { return a.awaitCLI("invite", "--for", "0") }
@@ -120,14 +121,7 @@ func TestInvitationOutlastsTheDatabase(t *testing.T) {
 		a.start()
 		a.fails([]string{"init"}, exitNo)
 		a.must("status", "--wait", "2m", "--until", "member")
-		lab.Eventually(t, "its earlier identity has left", 2*time.Minute*slowness, func() error {
-			st, err := a.status()
-			if err == nil && len(st.Members) != len(c.agents) {
-				return fmt.Errorf("the members are %+v", st.Members)
-			}
-			return err
-		})
-		c.awaitMembers()
+		clustertest.AwaitMembers(t, time.Minute*slowness, c.agents, clustertest.Want{Voters: 3, Members: 3}) // without its earlier identity
 		if got := a.invitation(); got != fresh {
 			t.Errorf("with %q in its file, it has the invitation %s", text, got)
 		}

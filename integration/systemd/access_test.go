@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
 
 const (
@@ -28,8 +29,9 @@ func TestLimitedSockets(t *testing.T) {
 		m.Write("/etc/systemd/system/pump.service", pumpUnit)
 	}
 	s.OnAll("dpkg --install /root/edgeraft.deb && groupadd --gid 4711 pump")
-	AwaitMembers(t, 3, s.Machines)
+	clustertest.AwaitMembers(t, settleTime, s.Machines, clustertest.Want{Voters: 3}) // the earlier supervisors are a finding
 	s.step("stopped parts outlast the upgrade", stoppedParts)
+	AwaitMembers(t, 3, s.Machines)
 	s.step("the folder decides", s.grantForGroup)
 	s.step("a container", s.grantForContainer)
 	s.step("a service", s.grantForService)
