@@ -31,7 +31,7 @@ long_tests+='|RenameCostsNoContent|OnlyTheTailOfALogIsRead|EndOfADatabaseCostsIt
 long_tests+='|^TestSimulation$|OutlastsCrashLoop|OutlastsLargeRewrite|RestoreOfLargeDeletion|FailoversDoNotUseUpCard|DamageUnderRunningProgram'
 
 # Go's cache of results does not see the programs that a test builds or starts. Vet is a step.
-go_test() { go test -count=1 -vet=off -timeout 60m "$@"; }
+go_test() { go test -count=1 -vet=off -timeout 40m "$@"; }
 
 # go_test_only PATTERN ARGUMENT... also fails if no test matches the pattern.
 go_test_only() {
@@ -136,7 +136,7 @@ step_guest() { EDGERAFT_TEST_RELEASE=$PWD/dist go_test_only '^TestGuest$' ./inte
 step_32bit() {
 	export CGO_ENABLED=0
 	if GOARCH=386 go_test -run '^$' ./app/api >/dev/null 2>&1; then
-		GOARCH=386 go_test -skip 'Planted|HiddenFact|Calm' ./raft/... ./boltlog ./app/... ./internal/... ./comms/... ./udpcomms ./mqttcomms
+		GOARCH=386 go_test -skip 'Planted|Calm' ./raft/... ./boltlog ./app/... ./internal/... ./comms/... ./udpcomms ./mqttcomms
 	elif have qemu-arm-static; then
 		# This kernel runs no 386 code. The emulator sometimes crashes programs with many threads, so
 		# these are the packages with few.
