@@ -192,6 +192,18 @@ func (p *Project) misfits(ctx context.Context, made []HandMade, known reconcile.
 	if err != nil {
 		return nil, err
 	}
+	found, err := p.partsOfOutdated(outdated, made)
+	if err != nil {
+		return nil, err
+	}
+	for part, differences := range changes.unknownOf {
+		found[part] = errors.New(differences.Summary())
+	}
+	return found, nil
+}
+
+// partsOfOutdated returns the misfits for the names of containers that Compose would replace.
+func (p *Project) partsOfOutdated(outdated []string, made []HandMade) (map[string]error, error) {
 	found := map[string]error{}
 	for _, name := range outdated {
 		if service.Meant(p.spec, name) {
@@ -203,9 +215,6 @@ func (p *Project) misfits(ctx context.Context, made []HandMade, known reconcile.
 			return nil, differs
 		}
 		found[made[i].Part] = differs
-	}
-	for part, differences := range changes.unknownOf {
-		found[part] = errors.New(differences.Summary())
 	}
 	return found, nil
 }

@@ -27,3 +27,14 @@ func TestOnlyANewContainerGivesConsentToAnEdit(t *testing.T) {
 		t.Errorf("a new container has %+v", got)
 	}
 }
+
+func TestNoPartFitsWhileAnUnknownContainerIsOutdated(t *testing.T) {
+	p := webWith(t, "")
+	made := []HandMade{{Name: "a-web-1", Part: "web"}}
+	if found, err := p.partsOfOutdated([]string{"a-web-1"}, made); err != nil || found["web"] == nil {
+		t.Errorf("a known container: %v, %v", found, err)
+	}
+	if found, err := p.partsOfOutdated([]string{"renamed"}, made); err == nil {
+		t.Errorf("a renamed container: %v", found)
+	}
+}
