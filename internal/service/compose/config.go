@@ -44,6 +44,7 @@ type config struct {
 // provided is a secret or a config of a project.
 type provided struct {
 	File        string
+	Content     string
 	Environment string // the name of the variable with its content
 	Labels      map[string]string
 }

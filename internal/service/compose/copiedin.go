@@ -17,18 +17,19 @@ import (
 // Compose copies a secret or a config without a file into its container, and newer versions do so only at a start. A
 // container that edgeraft has replaced must have them too, because a person may start it without Compose.
 
-// copiedIn returns the paths of those files.
-func (p *Project) copiedIn(own part) (paths []string) {
+// copiedIn returns the contents of those files by their paths.
+func (p *Project) copiedIn(own part) map[string]string {
+	contents := map[string]string{}
 	add := func(grants []grant, all map[string]provided, dir string) {
 		for _, g := range grants {
-			if all[g.Source].File == "" {
-				paths = append(paths, g.path(dir))
+			if source := all[g.Source]; source.File == "" {
+				contents[g.path(dir)] = cmp.Or(source.Labels[labelValue], source.Content)
 			}
 		}
 	}
 	add(own.Secrets, p.config.Secrets, secretsDir)
 	add(own.Configs, p.config.Configs, "/")
-	return paths
+	return contents
 }
 
 const secretsDir = "/run/secrets"
@@ -48,7 +49,7 @@ func (p *Project) saveCopiedIn(ctx context.Context, all []observation) map[strin
 	for _, s := range all {
 		var archive bytes.Buffer
 		w := tar.NewWriter(&archive)
-		for _, file := range p.copiedIn(p.config.Services[s.Labels[labelPart]]) {
+		for file := range p.copiedIn(p.config.Services[s.Labels[labelPart]]) {
 			_ = s.copyOut(ctx, file, w)
 		}
 		if archive.Len() > 0 && w.Close() == nil {
@@ -59,23 +60,38 @@ func (p *Project) saveCopiedIn(ctx context.Context, all []observation) map[strin
 }
 
 func (c container) copyOut(ctx context.Context, file string, w *tar.Writer) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	body, err := open(ctx, "/containers/"+c.ID+"/archive?path="+url.QueryEscape(file))
-	if err != nil {
-		return err
-	}
-	defer body.Close()
-	r := tar.NewReader(io.LimitReader(body, maxAnswerBytes))
-	header, err := r.Next()
+	header, content, err := c.readFile(ctx, file)
 	if err != nil {
 		return err
 	}
 	if err := w.WriteHeader(&tar.Header{Name: file, Size: header.Size, Mode: header.Mode, Uid: header.Uid, Gid: header.Gid, ModTime: header.ModTime}); err != nil {
 		return err
 	}
-	_, err = io.Copy(w, r)
+	_, err = w.Write(content)
 	return err
+}
+
+// holds reports whether a file in a container is known to have this content.
+func (c container) holds(ctx context.Context, file, content string) bool {
+	_, found, err := c.readFile(ctx, file)
+	return err == nil && string(found) == content
+}
+
+func (c container) readFile(ctx context.Context, file string) (*tar.Header, []byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	body, err := open(ctx, "/containers/"+c.ID+"/archive?path="+url.QueryEscape(file))
+	if err != nil {
+		return nil, nil, err
+	}
+	defer body.Close()
+	r := tar.NewReader(io.LimitReader(body, maxAnswerBytes))
+	header, err := r.Next()
+	if err != nil {
+		return nil, nil, err
+	}
+	content, err := io.ReadAll(r)
+	return header, content, err
 }
 
 func (p *Project) restoreCopiedIn(ctx context.Context, saved map[string][]byte) error {

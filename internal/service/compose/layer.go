@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"net/http"
 	"net/url"
-	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -22,7 +21,7 @@ const changesTimeout = 10 * time.Minute
 // image. That goes when a container is made anew, so a missing answer is an error.
 func (p *Project) addedFiles(ctx context.Context, part string, all []container) (added []service.AddedPath, err error) {
 	const kindAdded = 1
-	comeBack := p.copiedIn(p.config.Services[part])
+	copied := p.copiedIn(p.config.Services[part])
 	for _, c := range all {
 		if c.Labels[labelPart] != part || !p.stray(c) || service.Meant(p.spec, c.name()) {
 			continue
@@ -35,7 +34,9 @@ func (p *Project) addedFiles(ctx context.Context, part string, all []container) 
 			return nil, fmt.Errorf("list the files that %s has outside of its volumes, and would lose: %w. See `docker diff %[1]s`; if they can go, add: --accept %[1]s", c.name(), err)
 		}
 		for _, change := range changes {
-			if change.Kind == kindAdded && !slices.Contains(comeBack, change.Path) {
+			content, isCopied := copied[change.Path]
+			comesBack := isCopied && c.holds(ctx, change.Path, content)
+			if change.Kind == kindAdded && !comesBack {
 				added = append(added, service.AddedPath{Path: change.Path, HasContent: func() bool { return c.hasContent(ctx, change.Path) }})
 			}
 		}
