@@ -190,6 +190,24 @@ func unreadBytes(callers []net.Conn) (total int) {
 	return total
 }
 
+// holdWorkspaces keeps new answers from being made when stalled readers give way. All that is allocated during a
+// collection counts as live, also their garbage.
+func (s *socket) holdWorkspaces() (resume func()) {
+	take := func(w *workspace) *claim {
+		turn, err := w.turns.take(s.t.Context(), caller{}, 1)
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		return turn
+	}
+	state := take(s.server.budget.state)
+	status := take(s.server.budget.status)
+	return func() {
+		state.free()
+		status.free()
+	}
+}
+
 func liveBytes() int {
 	runtime.GC()
 	runtime.GC() // empties the pools of package sync
@@ -238,6 +256,7 @@ func (s *socket) checkSlowCallers(e endpoint, target, token string) {
 	}
 	before := liveBytes()
 	callers, end := s.stall(maxRequests, request+"\r\n")
+	resume := s.holdWorkspaces()
 	booked := len(s.server.backups) * kv.MaxStateBytes
 	for _, p := range s.memoryPools() {
 		booked += p.inUse()
@@ -248,6 +267,7 @@ func (s *socket) checkSlowCallers(e endpoint, target, token string) {
 	if each := (liveBytes() - before - booked) / len(callers); each > connectionBytes {
 		s.t.Errorf("%s: each caller holds %d bytes outside the budget", call, each)
 	}
+	resume()
 	if unread := unreadBytes(callers); unread > maxWideBuffers*wideBuffer+len(callers)*narrowBuffer {
 		s.t.Errorf("%s: the kernel holds %d bytes", call, unread)
 	}
