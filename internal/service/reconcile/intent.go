@@ -18,8 +18,8 @@ func (d *decision) noteBoot() {
 	d.m.ThisBoot = ThisBoot{}
 	for _, p := range d.parts {
 		n := &p.note
-		// The card does not have each start of a part that is to run.
-		n.LastStart = LastStart{Start: n.Start, Explained: true, Launched: n.Launched || n.Hold == ""}
+		launched := n.Launched || n.Hold == "" // the card does not have each start of a part that is to run
+		n.LastStart = LastStart{Start: n.Start, Explained: true, Launched: launched, Early: d.m.wakesFor(*n)}
 		undone := p.Policy.AtBoot && n.Hold == WasStopped
 		if undone || p.Unit {
 			n.Hold = ""

@@ -113,8 +113,10 @@ func (m Memory) lasting() Memory {
 	notes := map[string]Note{}
 	for key, n := range m.Notes {
 		last := n.LastStart
-		if n.LastStart = (LastStart{}); n.Hold != "" { // any other start would end the hold
-			n.LastStart = LastStart{Start: last.Start, Launched: last.Launched}
+		n.LastStart = LastStart{Early: m.wakesFor(n)}
+		if n.Hold != "" { // any other start would end the hold
+			n.Start = last.Start
+			n.Launched = last.Launched
 		}
 		if n != (Note{}) {
 			notes[key] = n
@@ -123,6 +125,9 @@ func (m Memory) lasting() Memory {
 	m.Notes = notes
 	return m
 }
+
+// wakesFor reports whether the cluster has yet to hear of a person's start of a part. That start outlasts a boot.
+func (m Memory) wakesFor(n Note) bool { return m.Waking && n.Early }
 
 // Held returns the keys of the parts that wait for a person, in order.
 func (m Memory) Held() []string {
