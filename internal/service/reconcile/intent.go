@@ -270,7 +270,7 @@ func (d *decision) release(onTrial bool) {
 func (d *decision) noteData() {
 	edited := d.Edited && !d.plan.Recount
 	// Not each stop of a container that is down can be heard, so an edit stands for one unless a part has got one.
-	unheard := edited && !d.some(isHeld)
+	unheard := edited && !d.some(hasGotStop)
 	for _, p := range d.parts {
 		n := &p.note
 		switch {
@@ -288,4 +288,12 @@ func (d *decision) noteData() {
 			d.stop(p, WasEdited)
 		}
 	}
+}
+
+// hasGotStop leaves out the holds that need no person's stop: that of a job, and that of a container in an `up -d`.
+func hasGotStop(p *part) bool {
+	if p.Work == Awaited || p.note.Early {
+		return false
+	}
+	return p.note.held()
 }

@@ -193,6 +193,10 @@ func (j *judge) typed(t *typing) (err error) {
 			j.plain.remove(s)
 		case t.verb == prune && wanted(s): // it must not be between two starts
 			j.plain.run(s, policy)
+		case t.verb == prune && s.Job: // the plain device's clock is ahead, so there it has ended already
+			if t.before[i].runs() && s.exists() {
+				j.plain.run(s, policy)
+			}
 		case t.verb == up || t.verb == create:
 			if actual.recreations == t.before[i].recreations {
 				break
@@ -217,15 +221,15 @@ func (j *judge) typed(t *typing) (err error) {
 // foundEdit follows the moment in which a supervisor is told of changed files.
 func (j *judge) foundEdit(d *device) {
 	stopped := func(s *slot) bool { return !s.Job && !wanted(s) }
-	if d.setup.Units || slices.ContainsFunc(j.plain.slots, stopped) {
+	early := func(s *slot) bool { return d.super.plan.Memory.Notes[s.Name].Early }
+	others := slices.DeleteFunc(slices.Clone(j.plain.slots), early)
+	if d.setup.Units || slices.ContainsFunc(others, stopped) {
 		return
 	}
 	j.use(edited)
-	for _, s := range j.plain.slots {
-		if !d.super.plan.Memory.Notes[s.Name].Early {
-			j.plain.stop(s)
-			s.edited = true
-		}
+	for _, s := range others {
+		j.plain.stop(s)
+		s.edited = true
 	}
 }
 
