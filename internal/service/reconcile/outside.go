@@ -30,6 +30,7 @@ func (d *decision) standBy() {
 		}
 		return
 	}
+	d.m.Stage = Opening // only now have all stops of the last run been seen
 	early := d.some(func(p *part) bool { return p.note.Early })
 	if !early {
 		d.m.EarlySince = 0
@@ -60,7 +61,6 @@ func (d *decision) forgetRun() {
 	if d.m.run.began != 0 {
 		d.m.Retried = d.m.run.failed
 	}
-	d.m.Stage = Opening
 	d.m.run = runHistory{}
 	for _, p := range d.parts {
 		if !p.note.Early {
