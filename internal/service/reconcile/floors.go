@@ -194,5 +194,6 @@ func (d *decision) awaitsRecord(p *part) bool {
 	case p.note.history.begun || errors.Is(failure, ErrPinned):
 		return false
 	}
-	return d.older(floorOf(d.m.Agreed, p.Name), p.Image.Used) != nil
+	withoutAccept := service.Spec{Images: []api.UsedImage{p.Image.Used}} // a person may withdraw --accept later
+	return service.CheckImages(withoutAccept, []api.UsedImage{floorOf(d.m.Agreed, p.Name)}) != nil
 }
