@@ -60,6 +60,7 @@ func (s *supervisor) gather() reconcile.Facts {
 	for i, p := range s.slots {
 		f.Parts[i] = s.describe(p)
 		p.unseen = false
+		p.wasSeen = p.wasSeen || p.exists()
 	}
 	return f
 }
@@ -216,7 +217,7 @@ func (s *supervisor) makeContainer(p *slot, a reconcile.Action, planned image) e
 		needed = listed && !p.exists()
 	default:
 		i = s.tagged(p, s.accepted)
-		if i != planned {
+		if i != planned && i.version != 0 { // a prune has moved no tag
 			s.w.judge.pulledInto(p, i)
 		}
 		loose = a.Verb == reconcile.Upgrade && s.released(p, s.accepted).reference == s.released(p, s.version).reference

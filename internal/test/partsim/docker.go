@@ -94,7 +94,6 @@ func (h *host) each(names []string, do func(*slot)) (ops []op) {
 
 func (h *host) create(s *slot, i image, loose bool) {
 	h.stop(s)
-	s.wasMade = true
 	s.instance = instance{id: h.next(), image: i, loose: loose, settings: h.settings, state: reconcile.Created}
 	h.changed()
 }

@@ -39,5 +39,6 @@ var (
 			"It can also miss a command while its supervisor does not run, or in the moment before a power cut or a restart of dockerd."}
 	disturbed = Exception{"Colliding commands",
 		"A command can fail, or be undone, if it meets a fault or the moment in which edgeraft replaces the containers. Type it again. " +
-			"A pull in that moment takes effect at once, and a part that is left without a container waits for `docker compose up -d`."}
+			"A pull in that moment takes effect at once, and a part that is left without a container waits for `docker compose up -d`. " +
+			"If you start a part in that moment, the containers that were not replaced yet keep their images."}
 )

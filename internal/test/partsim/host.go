@@ -50,7 +50,7 @@ type slot struct {
 	recreations int // by a person
 	succeeded   int // the highest version with which it has exited with 0
 	broken      bool
-	wasMade     bool
+	wasSeen     bool // with a container, by a supervisor
 	aborted     bool // its last run has failed, and not through the fence
 	instance
 }

@@ -247,7 +247,9 @@ func (j *judge) started(d *device, s *slot, i image, by actor) {
 		j.passed = j.jobDone
 	}
 	j.jobDone = j.jobDone && !s.Job
-	j.fresh = j.fresh && s.Name == "" // a one-off container has no name
+	if j.fresh && s.Name != "" { // a one-off container has no name
+		j.firstStart(by)
+	}
 	for _, p := range d.slots {
 		migrates := s.Job && p.Image == s.Image
 		switch {
@@ -261,6 +263,21 @@ func (j *judge) started(d *device, s *slot, i image, by actor) {
 		}
 		j.peak[p.Name] = max(j.peak[p.Name], i.version)
 		j.copied[p.Name] = min(j.copied[p.Name], j.floor[p.Name])
+	}
+}
+
+// firstStart ends the replacement of the containers. If a person causes it, some may have been left as they were.
+func (j *judge) firstStart(by actor) {
+	j.fresh = false
+	if by != person {
+		return
+	}
+	for i, s := range j.w.home.slots {
+		left := s.exists() && !s.loose
+		if plain := j.plain.slots[i]; left && s.image.version != plain.image.version {
+			j.use(disturbed)
+			plain.image = s.image
+		}
 	}
 }
 

@@ -212,10 +212,10 @@ func (o *owner) touches(part string) bool {
 	return slices.ContainsFunc(o.queue, func(t *typing) bool { return slices.Contains(o.w.Setup.withNeeds(t.parts...), part) })
 }
 
-// removed reports whether a part has had a container on the device, and has none now.
+// removed reports whether a part has been seen with a container on the device, and has none now.
 func (t *typing) removed(i int) bool {
 	s := t.device.slots[i]
-	return s.wasMade && !s.exists()
+	return s.wasSeen && !s.exists()
 }
 
 func (t *typing) startsPart(name string) bool {
