@@ -140,6 +140,7 @@ func (s *Site) partlyAppliedEdits() {
 	m.Write("/srv/trio/compose.yaml", trioProject)
 	m.Says("cd /srv/trio && echo E=first >.env && docker compose up -d && docker exec trio-a-1 sh -c 'printf edited >/e'")
 	m.refuses("edgeraft service add trio --compose /srv/trio", "--accept /e")
+	m.Says("edgeraft service add trio --compose /srv/trio --accept /e --dry-run")
 	m.Says("docker exec trio-a-1 sh -c 'printf \"first \" >/e' && edgeraft service add trio --compose /srv/trio")
 	m.Says("cd /srv/trio && echo E=second >.env && echo '  later: *part' >>compose.yaml &&" +
 		" sed -i 's/c: .part/c: {<<: *part, depends_on: [later]}/' compose.yaml && docker compose up -d b")

@@ -11,7 +11,9 @@ import (
 	"path"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 // Compose copies a secret or a config without a file into its container, and newer versions do so only at a start. A
@@ -71,10 +73,21 @@ func (c container) copyOut(ctx context.Context, file string, w *tar.Writer) erro
 	return err
 }
 
-// holds reports whether a file in a container is known to have this content.
-func (c container) holds(ctx context.Context, file, content string) bool {
+// checkCopiedIn refuses such a file if a new container would get another content.
+func (p *Project) checkCopiedIn(ctx context.Context, c container, file, content string) error {
+	if service.Meant(p.spec, file) {
+		return nil
+	}
+	accept := format.Command("--accept %s", file)
 	_, found, err := c.readFile(ctx, file)
-	return err == nil && string(found) == content
+	if err != nil {
+		return fmt.Errorf("read %s in the container %s: %w. If it can be replaced, add: %s", file, c.name(), err, accept)
+	}
+	if string(found) != content {
+		return fmt.Errorf("%s in the container %s differs from its config or secret, and would be replaced. "+
+			"To keep it, put its text into the Compose file or .env. If it can go, add: %s", file, c.name(), accept)
+	}
+	return nil
 }
 
 func (c container) readFile(ctx context.Context, file string) (*tar.Header, []byte, error) {

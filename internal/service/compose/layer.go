@@ -35,8 +35,12 @@ func (p *Project) addedFiles(ctx context.Context, part string, all []container) 
 		}
 		for _, change := range changes {
 			content, isCopied := copied[change.Path]
-			comesBack := isCopied && c.holds(ctx, change.Path, content)
-			if change.Kind == kindAdded && !comesBack {
+			switch {
+			case isCopied:
+				if err := p.checkCopiedIn(ctx, c, change.Path, content); err != nil {
+					return nil, err
+				}
+			case change.Kind == kindAdded:
 				added = append(added, service.AddedPath{Path: change.Path, HasContent: func() bool { return c.hasContent(ctx, change.Path) }})
 			}
 		}
