@@ -269,8 +269,6 @@ func (d *decision) release(onTrial bool) {
 // noteData takes what a person has done to the files between two runs.
 func (d *decision) noteData() {
 	edited := d.Edited && !d.plan.Recount
-	// Not each stop of a container that is down can be heard, so an edit stands for one unless a part has got one.
-	unheard := edited && !d.some(hasGotStop)
 	for _, p := range d.parts {
 		n := &p.note
 		switch {
@@ -284,16 +282,9 @@ func (d *decision) noteData() {
 			if moves && edited {
 				n.Hold = WasEdited
 			}
-		case unheard && !n.Early:
+		case n.Early || n.held():
+		case edited: // not each stop of a container that is down can be heard, and nothing tells whose files these are
 			d.stop(p, WasEdited)
 		}
 	}
-}
-
-// hasGotStop leaves out the holds that need no person's stop: that of a job, and that of a container in an `up -d`.
-func hasGotStop(p *part) bool {
-	if p.Work == Awaited || p.note.Early {
-		return false
-	}
-	return p.note.held()
 }

@@ -220,16 +220,16 @@ func (j *judge) typed(t *typing) (err error) {
 
 // foundEdit follows the moment in which a supervisor is told of changed files.
 func (j *judge) foundEdit(d *device) {
-	stopped := func(s *slot) bool { return !s.Job && !wanted(s) }
-	early := func(s *slot) bool { return d.super.plan.Memory.Notes[s.Name].Early }
-	others := slices.DeleteFunc(slices.Clone(j.plain.slots), early)
-	if d.setup.Units || slices.ContainsFunc(others, stopped) {
+	if d.setup.Units {
 		return
 	}
-	j.use(edited)
-	for _, s := range others {
-		j.plain.stop(s)
-		s.edited = true
+	for _, s := range j.plain.slots {
+		stopped := !s.Job && !wanted(s)
+		if !stopped && !d.super.plan.Memory.Notes[s.Name].Early {
+			j.use(edited)
+			j.plain.stop(s)
+			s.edited = true
+		}
 	}
 }
 
