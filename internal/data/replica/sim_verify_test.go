@@ -106,7 +106,10 @@ func TestDamagedBlockIsFetched(t *testing.T) {
 					w.edit("remove", "a photo", os.Remove)
 					w.sleep(time.Minute)
 					y := w.wayTo(good, "a photo")
-					w.flip(y.device, w.list(y.device.private + "/" + place)[0], 100, 1)
+					// A single bit of a compressed frame may change no block, and the device then needs no other.
+					for at := 100; at < 116; at++ {
+						w.flip(y.device, w.list(y.device.private + "/" + place)[0], at, 0xff)
+					}
 					if !succeeds(w, y) {
 						w.fail("%v is not healed", y)
 					}
