@@ -2,6 +2,7 @@ package fence
 
 import (
 	"os"
+	"runtime"
 	"strconv"
 	"testing"
 
@@ -69,7 +70,7 @@ func TestRunIsOnlyEntrustedToALivingGuard(t *testing.T) {
 		t.Error("an old sign of life counts")
 	}
 	relieved := make(chan bool)
-	go func() { relieved <- guardOrphan(gate, slice) }()
+	go func() { relieved <- guardOrphan(gate, slice, gate.Deadline()) }()
 	for !HandToGuard(gate, slice) { // a busy machine may miss the time for the sign
 	}
 	must(t, replace(gate.guardFile(), "1"))
@@ -78,7 +79,32 @@ func TestRunIsOnlyEntrustedToALivingGuard(t *testing.T) {
 	}
 	must(t, gate.Close())
 	must(t, remove(gate.guardFile()))
-	if HandToGuard(gate, slice) || guardOrphan(gate, slice) {
+	if HandToGuard(gate, slice) || guardOrphan(gate, slice, gate.Deadline()) {
 		t.Error("a run that is being stopped outlasts its supervisor")
+	}
+}
+
+func TestGuardWaitsWhileANewSupervisorLives(t *testing.T) {
+	gate, slice := freezable(t)
+	end := held.Now()
+	must(t, gate.Extend(end))
+	dead, err := gate.Supervise()
+	must(t, err)
+	must(t, dead.Close())
+	if guardOrphan(gate, slice, end) {
+		t.Fatal("the guard keeps a run whose new supervisor has ended")
+	}
+	must(t, slice.Freeze(false))
+	living, err := gate.Supervise()
+	must(t, err)
+	defer living.Close()
+	relieved := make(chan bool, 1)
+	go func() { relieved <- guardOrphan(gate, slice, end) }()
+	for !slice.Frozen() && len(relieved) == 0 {
+		runtime.Gosched()
+	}
+	must(t, replace(gate.guardFile(), "1"))
+	if !<-relieved {
+		t.Error("the guard gives up a run that a supervisor is adopting")
 	}
 }

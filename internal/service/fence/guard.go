@@ -54,7 +54,7 @@ func Guard(gate Gate, slice Slice, supervisor int) error {
 			return fmt.Errorf("watch the slice: %w", err)
 		}
 	}
-	if guardOrphan(gate, slice) {
+	if guardOrphan(gate, slice, max(gate.Deadline(), held.Now())+orphanTime) {
 		return nil
 	}
 	return errors.Join(gate.Revoke(), slice.Clear(context.Background()))

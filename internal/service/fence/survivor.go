@@ -1,10 +1,14 @@
 package fence
 
 import (
+	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strconv"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/app/client/held"
 	"github.com/edgeraft/edgeraft/raft"
@@ -14,12 +18,13 @@ import (
 // supervisor relieves it. It keeps showing that it is alive, because otherwise ExecStopPost= kills the run.
 
 const (
-	// orphanPoll is the pause between two signs of life of a guard without a supervisor, in milliseconds.
-	orphanPoll = raft.Time(25)
+	// signPoll is the pause between two looks for a guard's sign of life, in milliseconds.
+	signPoll = raft.Time(25)
 	// signTime is the time for which HandToGuard waits for such a sign. The run has its lease or is frozen meanwhile,
 	// so a guard that a busy device keeps waiting costs no service. It is below the supervisor's TimeoutStopSec=.
 	signTime = raft.Time(2_000)
-	// orphanTime is the time after the end of lease and supervisor for which the guard waits for the next one.
+	// orphanTime is the time after the end of lease and supervisor for which the guard waits for the next one. It is
+	// short, because a frozen run keeps its connections.
 	orphanTime = raft.Time(10_000)
 )
 
@@ -31,6 +36,37 @@ func (g Gate) guardFile() string { return filepath.Join(string(g), "guard") }
 
 // orphanFile has the last sign of life of a guard without a supervisor, in the form of leaseFile.
 func (g Gate) orphanFile() string { return filepath.Join(string(g), "orphan") }
+
+// supervisorFile is empty. A supervisor has a lock on it for as long as it lives.
+func (g Gate) supervisorFile() string { return filepath.Join(string(g), "supervisor") }
+
+// Supervise keeps the guard of a survivor from giving it up, until the result is closed or this process ends. A slow
+// device may need longer than orphanTime to start the next guard.
+func (g Gate) Supervise() (io.Closer, error) {
+	if err := os.MkdirAll(string(g), 0o755); err != nil {
+		return nil, err
+	}
+	file, err := os.OpenFile(g.supervisorFile(), os.O_RDONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	if err := unix.FcntlFlock(file.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_RDLCK}); err != nil {
+		file.Close()
+		return nil, fmt.Errorf("lock %s: %w", file.Name(), err)
+	}
+	return file, nil
+}
+
+// supervised is false after any error.
+func (g Gate) supervised() bool {
+	file, err := os.Open(g.supervisorFile())
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	lock := unix.Flock_t{Type: unix.F_WRLCK}
+	return unix.FcntlFlock(file.Fd(), unix.F_OFD_GETLK, &lock) == nil && lock.Type != unix.F_UNLCK
+}
 
 // KeepSurvivor lets the present run outlast its supervisor.
 func (g Gate) KeepSurvivor(record []byte) error { return replace(g.survivorFile(), string(record)) }
@@ -60,7 +96,7 @@ func HandToGuard(gate Gate, slice Slice) bool {
 		if held.Now() >= began+signTime || gate.Survivor() == nil {
 			return false
 		}
-		sleep(orphanPoll)
+		sleep(signPoll)
 	}
 	return true
 }
@@ -78,21 +114,24 @@ func (g Gate) relieved() bool {
 	return newest != 0 && newest != uint64(os.Getpid())
 }
 
-// guardOrphan guards a run without a supervisor for a while, and reports whether another guard has taken over.
-func guardOrphan(gate Gate, slice Slice) (relieved bool) {
-	end := max(gate.Deadline(), held.Now()) + orphanTime
+// guardOrphan guards a run without a supervisor, and reports whether another guard has taken over. From the time end on,
+// it stays only while a new supervisor lives.
+func guardOrphan(gate Gate, slice Slice, end raft.Time) (relieved bool) {
 	for !gate.relieved() {
 		now := held.Now()
-		if gate.Survivor() == nil || now >= end || slice.Empty() {
+		if now >= end && !gate.supervised() {
+			return false
+		}
+		if gate.Survivor() == nil || slice.Empty() {
 			return false
 		}
 		if replace(gate.orphanFile(), strconv.FormatUint(uint64(now), 10)) != nil {
 			return false
 		}
-		if slice.Frozen() { // perhaps by the supervisor, and with a lease
+		if gate.Deadline() > now && slice.Frozen() { // enforce leaves a slice with a lease alone
 			slice.Unblock()
 		}
-		wait := orphanPoll
+		wait := guardPoll
 		if next := enforce(gate, slice); next > now {
 			wait = min(wait, next-now)
 		}

@@ -52,6 +52,11 @@ func Main(args []string) int {
 func logf(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args...) }
 
 func supervise(name string) error {
+	if presence, err := fence.GateOf(name).Supervise(); err != nil {
+		logf("the guard may end the service before this supervisor continues it: %v", err)
+	} else {
+		defer presence.Close()
+	}
 	idle.Tune()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
