@@ -20,8 +20,9 @@ var keep = flag.Bool("keep", false, "leave the guest running after it has joined
 const (
 	guestName = "guest" // in image/make.sh
 	virtualIP = "10.77.0.50"
-	// The leases are long, because an emulated core needs seconds to start a program.
-	brokerTTL = "40s"
+	// The leases are long, because an emulated core needs seconds to start a program, and the supervisor has only 5 % of the
+	// TTL to begin a pause.
+	brokerTTL = "80s"
 	writerTTL = "20s"
 )
 
