@@ -16,6 +16,8 @@ type Program interface {
 	Started() time.Time
 	// Standing never waits, because a takeover on another device depends on the answer.
 	Standing() Standing
+	// Returns reports whether the lease loop ends only to begin again on this device. It may wait for systemd.
+	Returns() bool
 }
 
 // Activity is what the program does on the holder.

@@ -80,6 +80,7 @@ type device struct {
 	// isSuspended: a person has stopped the program under the lock. resumedAt is the real time of its next start.
 	isSuspended bool
 	resumedAt   time.Time
+	restarts    bool   // the wrapper ends only to begin again
 	isHalted    bool   // a person has stopped the program, so that the service moves
 	afterLook   func() // runs once, when the replica has just learned whether the program is suspended
 	tripwire    atomic.Pointer[tripwire]

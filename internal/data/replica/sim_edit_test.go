@@ -128,6 +128,12 @@ func TestChangeOfSuspendedProgramOutlastsStop(t *testing.T) {
 func TestStandbysKeepTheirCopyDuringSuspension(t *testing.T) {
 	for name, end := range map[string]func(w *world, a *device){
 		"power cut": func(_ *world, a *device) { a.cutPower() },
+		"power cut after a restart of the wrapper": func(w *world, a *device) {
+			a.restarts = true
+			a.hinder(noAddress)
+			w.await("the lock is free", func() bool { return w.set("").Holder == "" })
+			a.cutPower()
+		},
 		"start on another disk": func(w *world, a *device) {
 			w.mountEmptyDisk(a)
 			w.resume(a)

@@ -21,6 +21,12 @@ func (p programView) Standing() replica.Standing {
 	return replica.Standing{Fitness: p.a.fitness(), Stopping: p.a.stops()}
 }
 
+func (p programView) Returns() bool {
+	p.a.w.mu.Lock()
+	defer p.a.w.mu.Unlock()
+	return p.a.restarts
+}
+
 func (p programView) Activity() replica.Activity {
 	a := p.a
 	a.w.mu.Lock()

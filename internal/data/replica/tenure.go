@@ -309,6 +309,9 @@ func (t *tenure) finish(ctx context.Context) (last store.Commit, shared bool) {
 	if ctx.Err() != nil || t.failed() != nil || alone {
 		return last, false
 	}
+	if t.suspension.lasted && t.Program.Returns() { // the wait goes on, so the folders may still be half changed
+		return last, false
+	}
 	t.touched = t.touched || t.Program.Activity() == StoppedToMove
 	v, err := t.captureAfterStop(ctx, t.source.Last)
 	if t.noteCapture(v, err); ctx.Err() != nil || t.failed() != nil {

@@ -39,6 +39,8 @@ func (p reported) Standing() replica.Standing {
 	return replica.Standing{Fitness: fitnessOf(state), Stopping: state == api.ServiceStopping}
 }
 
+func (reported) Returns() bool { return runner.IsRestarting() }
+
 func (p reported) Activity() replica.Activity {
 	stopping := p.Standing().Stopping
 	switch {

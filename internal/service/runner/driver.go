@@ -187,7 +187,7 @@ func (d *driver) carryOut(action lease.Action) {
 	case lease.Record:
 		d.answer(lease.Recorded{Err: d.recordRun(duration(a.Took))})
 	case lease.Reserve:
-		if errors.Is(context.Cause(d.ctx), ErrRestart) || isRestarting(d.ctx) {
+		if errors.Is(context.Cause(d.ctx), ErrRestart) || (d.ctx.Err() != nil && IsRestarting()) {
 			d.reserve(d.ctx, d.held)
 		}
 	case lease.Release:

@@ -79,15 +79,15 @@ func (m *manager) setStatus(format string, args ...any) {
 	_, _ = daemon.SdNotify(false, status)
 }
 
-// isRestarting reports whether systemd stops this service in order to start it again.
-func isRestarting(ctx context.Context) bool {
+// IsRestarting reports whether systemd stops this service in order to start it again. It is false after any error.
+func IsRestarting() bool {
 	const suffix = ".service"
 	group, err := os.ReadFile("/proc/self/cgroup") // has the name of the service
 	end := strings.LastIndex(string(group), suffix)
-	if ctx.Err() == nil || err != nil || end < 0 {
+	if err != nil || end < 0 {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), jobTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), jobTimeout)
 	defer cancel()
 	jobs, err := command.Output(ctx, "systemctl", "list-jobs", "--no-legend", path.Base(string(group[:end]))+suffix)
 	return err == nil && strings.Contains(string(jobs), " restart ")
