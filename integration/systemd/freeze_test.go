@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -14,6 +15,8 @@ func (s *Site) awaitPaused(m *Machine, all ...Stock) {
 		s.AwaitState(m, p.Name, "is paused", func(found api.Service) bool { return found.State == api.ServicePaused })
 	}
 }
+
+const guardOfPostgres = "cat /run/edgeraft-services/postgresql/guard"
 
 func TestFrozenServices(t *testing.T) {
 	t.Parallel()
@@ -35,6 +38,18 @@ func TestFrozenServices(t *testing.T) {
 			one.refuses("timeout 60 systemctl reload dog", "Job for dog.service failed")
 			// This takes longer than the watchdog of the unit.
 			one.Soon("docker inspect -f '{{.State.Health.Status}}' shop-web-1", "unhealthy")
+			s.UnplugAll(false)
+		})
+	})
+	s.step("two supervisors die in one outage", func() {
+		s.KeepsProcesses(one, all, func() {
+			s.UnplugAll(true)
+			s.awaitPaused(one, all...)
+			for range 2 {
+				guard := one.Says(guardOfPostgres)
+				one.Says(SignalMain + "KILL edgeraft-service@postgresql")
+				one.Soon(fmt.Sprintf("next=$(%s) && test $next != %s && cat /proc/$next/cgroup", guardOfPostgres, guard), ".scope")
+			}
 			s.UnplugAll(false)
 		})
 	})

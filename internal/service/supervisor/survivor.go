@@ -59,6 +59,7 @@ func (w *workload) adopt(record *survivorRecord) (*runner.Survivor, error) {
 		w.current.Store(nil)
 		return nil, err
 	}
+	go w.guard.detach() // it relieves the last one, and the run may never be resumed under this supervisor
 	go r.live(alive, wanted, r.watch)
 	return &runner.Survivor{Process: r, Lock: record.Lock, KillAt: r.until}, nil
 }
