@@ -50,6 +50,7 @@ func TestHabitsOfTheOwner(t *testing.T) {
 	s.step("stop, edit, start", s.stopEditStart)
 	s.step("a backup is put back", s.downAndUp)
 	s.step("a change of .env", s.changeOfVariables)
+	s.step("a change of an inline config", s.changeOfInlineConfig)
 	s.step("an upgrade that migrates", s.upgradeByHand)
 	s.step("a crash after compose run", s.crashAfterMigration)
 	s.step("a variable of the shell", s.upgradeByVariable)
@@ -143,6 +144,23 @@ func (s *Site) changeOfVariables() {
 	one.Says(inWiki + "docker compose up -d")
 	one.Soon("cat /etc/edgeraft/services/wiki/compose.json", "PASSWORD")
 	one.Says("edgeraft service restart wiki && docker exec wiki-app-1 env", "PASSWORD=new")
+}
+
+const signProject = `services:
+  app: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL, network_mode: none, configs: [text]}
+configs: {text: {content: "$TEXT"}}
+`
+
+// Compose 2.26 takes such a container for unchanged.
+func (s *Site) changeOfInlineConfig() {
+	const container = "docker inspect -f '{{.Id}}' sign-app-1"
+	m := s.Machines[2]
+	m.Write("/srv/sign/compose.yaml", signProject)
+	m.Says("cd /srv/sign && echo TEXT=first >.env && edgeraft service add sign --compose .")
+	m.Says("cd /srv/sign && echo TEXT=second >.env && edgeraft service add sign && docker exec sign-app-1 cat /text", "second")
+	made := m.Says(container)
+	m.Says("edgeraft service restart sign && "+container, made)
+	m.Says("edgeraft service remove sign")
 }
 
 // The programs have ended by the time of the stop.

@@ -5,6 +5,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/url"
@@ -32,6 +34,21 @@ func (p *Project) copiedIn(own part) map[string]string {
 	add(own.Secrets, p.config.Secrets, secretsDir)
 	add(own.Configs, p.config.Configs, "/")
 	return contents
+}
+
+// labelCopied has a hash of those contents.
+const labelCopied = "edgeraft.copied"
+
+// copiedInSums returns overrides that make Compose replace a container when those contents change. It does not compare them itself.
+func (p *Project) copiedInSums() map[string]any {
+	overrides := map[string]any{}
+	for name, own := range p.config.Services {
+		if contents := p.copiedIn(own); len(contents) > 0 {
+			text, _ := json.Marshal(contents) // texts always encode
+			overrides[name] = map[string]any{"labels": map[string]string{labelCopied: fmt.Sprintf("%x", sha256.Sum256(text))}}
+		}
+	}
+	return overrides
 }
 
 const secretsDir = "/run/secrets"

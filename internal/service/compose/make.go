@@ -31,11 +31,7 @@ func (p *Project) Renew(ctx context.Context) error {
 	if err := p.DropOrigins(); err != nil {
 		return err
 	}
-	images := map[string]reconcile.Image{}
-	for _, part := range p.Parts() {
-		images[part] = reconcile.Image{}
-	}
-	return p.create(ctx, images)
+	return p.create(ctx, p.Parts(), p.copiedInSums())
 }
 
 // Complete makes the containers and networks that these parts lack.
@@ -107,13 +103,18 @@ func (p *Project) replace(ctx context.Context, containers []observation) error {
 	return p.restoreCopiedIn(ctx, saved)
 }
 
-// createAsBefore is create with as many replicas as each part has now.
+// createAsBefore is create with as many replicas as each part has now. One whose image is gone, or has no ID, gets that
+// of its tag.
 func (p *Project) createAsBefore(ctx context.Context, images map[string]reconcile.Image, flags ...string) error {
 	scale, err := p.presentScale(ctx, slices.Sorted(maps.Keys(images))...)
 	if err != nil {
 		return err
 	}
-	return p.create(ctx, images, append(scale, flags...)...)
+	kept, err := p.untagged(ctx, images)
+	if err != nil {
+		return err
+	}
+	return p.create(ctx, slices.Sorted(maps.Keys(images)), kept, append(scale, flags...)...)
 }
 
 // presentScale returns the flags with which `up` leaves a person's --scale as it is.
@@ -128,8 +129,8 @@ func (p *Project) presentScale(ctx context.Context, parts ...string) (flags []st
 	return flags, err
 }
 
-// create runs Compose for some parts. One whose image is gone, or has no ID, gets that of its tag.
-func (p *Project) create(ctx context.Context, images map[string]reconcile.Image, flags ...string) error {
+// create runs Compose for some parts. overrides has the entries of a further Compose file.
+func (p *Project) create(ctx context.Context, parts []string, overrides map[string]any, flags ...string) error {
 	if err := p.removeLeftovers(ctx); err != nil {
 		return err
 	}
@@ -137,28 +138,25 @@ func (p *Project) create(ctx context.Context, images map[string]reconcile.Image,
 		return err
 	}
 	args := append([]string{"up", "--no-build", "--pull", "never", "--no-start"}, flags...)
-	if len(images) < len(p.config.Services) {
-		args = slices.Concat(args, []string{"--no-deps", "--"}, slices.Sorted(maps.Keys(images)))
+	if len(parts) < len(p.config.Services) {
+		args = slices.Concat(args, []string{"--no-deps", "--"}, parts)
 	}
-	kept, err := p.untagged(ctx, images)
-	if err != nil {
-		return err
-	}
-	if len(kept) > 0 {
+	if len(overrides) > 0 {
 		file := service.RuntimeDir + ".images-" + p.spec.Name + ".json"
-		if err := smallfile.ReplaceJSON(file, map[string]any{"services": kept}); err != nil {
-			return fmt.Errorf("name the images that the containers keep: %w", err)
+		if err := smallfile.ReplaceJSON(file, map[string]any{"services": overrides}); err != nil {
+			return fmt.Errorf("write the images and labels of the containers: %w", err)
 		}
 		defer os.Remove(file)
 		args = append([]string{"--file", file}, args...)
 	}
-	if _, err = p.compose(ctx, startTimeout, args...); err != nil {
+	_, err := p.compose(ctx, startTimeout, args...)
+	if err != nil {
 		_ = p.removeLeftovers(context.WithoutCancel(ctx)) // a person's Compose may have removed them
 	}
 	return err
 }
 
-// untagged returns the entries of a further Compose file, for the images that their tags do not name.
+// untagged returns overrides for the images that their tags do not name.
 func (p *Project) untagged(ctx context.Context, images map[string]reconcile.Image) (map[string]any, error) {
 	kept := map[string]any{}
 	var finder imageFinder
