@@ -26,8 +26,8 @@ type Activity int
 // The activities.
 const (
 	Running       Activity = iota // or it is about to start again by itself
-	Stopping                      // the lease loop ends it
-	AwaitsPerson                  // a person has stopped it, and this device keeps the lock
+	Stopping                      // the lease loop ends its processes
+	AwaitsPerson                  // a person has stopped it, which gives up no lock
 	StoppedToMove                 // a person has stopped it, which ends within seconds by a move or by the next start
 )
 

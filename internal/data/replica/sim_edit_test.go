@@ -160,6 +160,26 @@ func TestStandbysKeepTheirCopyDuringSuspension(t *testing.T) {
 	}
 }
 
+// A script needs less than the time between two captures.
+func TestRestartRightAfterStopSendsNothing(t *testing.T) {
+	scene(t, setup{devices: 2}, ledger, func(w *world, a, b *device) {
+		good := w.judge.last.state
+		w.suspend(a)
+		w.clear(a)
+		w.meant(a)
+		a.editedAt = time.Now()
+		a.restarts = true
+		b.hinder(noAddress)
+		a.hinder(noAddress)
+		w.await("the lock is free", func() bool { return w.set("").Holder == "" })
+		a.cutPower()
+		w.judge.last.state = good // the next start must be on exactly this
+		clear(w.judge.last.replaced)
+		b.hinder(able)
+		w.awaitRun(b)
+	})
+}
+
 func TestHalfDoneChangeReachesNoStandby(t *testing.T) {
 	for name, schedule := range map[string]func(a *device, script func()){
 		"between two captures": func(_ *device, script func()) { script() },

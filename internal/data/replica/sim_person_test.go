@@ -36,7 +36,7 @@ func (p programView) Activity() replica.Activity {
 		defer script()
 	}
 	switch {
-	case a.isSuspended && !a.stopping:
+	case a.isSuspended:
 		return replica.AwaitsPerson
 	case a.isHalted:
 		return replica.StoppedToMove

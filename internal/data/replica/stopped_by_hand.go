@@ -38,8 +38,10 @@ func (s suspension) withholds(now Activity) bool {
 	return now != Running
 }
 
-// awaitsPerson may be called by any goroutine.
-func (t *tenure) awaitsPerson() bool { return t.Program.Activity() == AwaitsPerson }
+// awaitsPerson is false once the tenure is about to end. It may be called by any goroutine.
+func (t *tenure) awaitsPerson() bool {
+	return !t.Program.Standing().Stopping && t.Program.Activity() == AwaitsPerson
+}
 
 // nextVersion is Capture, unless a person has stopped the program. A script changes the folders right after the stop,
 // so a version counts only if the program is still there after its files were read.
@@ -70,6 +72,16 @@ func (t *tenure) nextVersion(ctx context.Context) (capture.Version, error) {
 		return capture.Version{}, errNoRecentVersion
 	}
 	return t.source.Repeat()
+}
+
+// noteLastStop asks for a person's stop that no capture has met yet, at the end of the tenure.
+func (t *tenure) noteLastStop() {
+	now := t.Program.Activity()
+	t.touched = t.touched || now == AwaitsPerson || now == StoppedToMove
+	if now == AwaitsPerson && !t.suspension.held() {
+		t.hold()
+	}
+	t.suspension.lasted = t.suspension.held() && t.failed() == nil
 }
 
 // hold begins a suspension. It takes no last version, because nothing tells the last writes of the program from the

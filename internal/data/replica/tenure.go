@@ -303,16 +303,13 @@ func (t *tenure) finish(ctx context.Context) (last store.Commit, shared bool) {
 		current = t.set.Current
 		alone = len(current) < 2 && len(t.feeds) == 0
 	})
-	if t.suspension.held() && t.failed() == nil {
-		t.suspension.lasted = true
-	}
+	t.noteLastStop()
 	if ctx.Err() != nil || t.failed() != nil || alone {
 		return last, false
 	}
 	if t.suspension.lasted && t.Program.Returns() { // the wait goes on, so the folders may still be half changed
 		return last, false
 	}
-	t.touched = t.touched || t.Program.Activity() == StoppedToMove
 	v, err := t.captureAfterStop(ctx, t.source.Last)
 	if t.noteCapture(v, err); ctx.Err() != nil || t.failed() != nil {
 		return last, false

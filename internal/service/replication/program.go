@@ -17,6 +17,8 @@ type Program interface {
 	// AwaitsPerson and StoppedToMove report the replica.Activity of the same name.
 	AwaitsPerson() bool
 	StoppedToMove() bool
+	// CutShort reports whether the lease loop ends processes of the last run. To systemd and dockerd, that looks like a person's stop.
+	CutShort() bool
 	// RecordedStart returns the start that systemd or dockerd has recorded, or zero.
 	RecordedStart() time.Time
 }
@@ -26,6 +28,7 @@ type child struct{ capture.Program }
 
 func (child) AwaitsPerson() bool       { return false }
 func (child) StoppedToMove() bool      { return false }
+func (child) CutShort() bool           { return true }
 func (child) RecordedStart() time.Time { return time.Time{} }
 
 // reported implements replica.Program. It adds what the lease loop has reported.
@@ -43,8 +46,9 @@ func (reported) Returns() bool { return runner.IsRestarting() }
 
 func (p reported) Activity() replica.Activity {
 	stopping := p.Standing().Stopping
+	ownStop := stopping && p.CutShort()
 	switch {
-	case !stopping && p.AwaitsPerson(): // to systemd and dockerd, a stop by the lease loop looks the same
+	case !ownStop && p.AwaitsPerson():
 		return replica.AwaitsPerson
 	case p.StoppedToMove():
 		return replica.StoppedToMove

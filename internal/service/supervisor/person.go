@@ -31,6 +31,9 @@ func (s *supervisor) AwaitsPerson() bool {
 	return next.Attended || unanswered(next.facts.Parts)
 }
 
+// CutShort implements replication.Program.
+func (w *workload) CutShort() bool { return w.cutShort.Load() }
+
 // StoppedToMove reports whether a person has stopped a unit without --on-stop wait, and no process is left.
 func (s *supervisor) StoppedToMove() bool {
 	if !s.slice.Empty() || len(s.units) == 0 {

@@ -64,6 +64,7 @@ func (w *workload) newRun(token uint64, until raft.Time) (r *run, alive, wanted 
 	r = &run{workload: w, token: token, progress: make(chan runner.Progress), ended: make(chan runner.Exit, 1), until: until}
 	alive, r.abandon = context.WithCancel(context.Background())
 	wanted, r.stop = context.WithCancel(alive)
+	w.cutShort.Store(false)
 	w.current.Store(r)
 	return r, alive, wanted
 }
@@ -177,6 +178,7 @@ func progressOf(s reconcile.Status) runner.Progress {
 
 // end stops the resources in reverse order, each with its own time, and kills what is left.
 func (r *run) end(alive context.Context, why reconcile.Ending) {
+	r.cutShort.Store(alive.Err() != nil || !r.slice.Empty())
 	if why.Err != nil {
 		r.progress <- runner.Progress{Failing: why.Restarts > 0, Detail: why.Err.Error(), Why: reason.Of(why.Err)}
 	}

@@ -37,6 +37,7 @@ type workload struct {
 	current  atomic.Pointer[run]           // nil between two runs
 	pausable atomic.Pointer[run]           // the run in which no part starts, or nil
 	halted   atomic.Bool                   // a person has stopped a unit
+	cutShort atomic.Bool                   // the last run was killed, or had a process when its end began
 	early    atomic.Pointer[[]fence.Slice] // see frozenEarly
 	strayed  atomic.Pointer[strayed]       // the last such event, or nil
 }
