@@ -34,23 +34,27 @@ func (s *site) fullTable() []byte {
 	return slices.Concat(before, data, after)
 }
 
+// putOnce repeats a put that has run out of time. With the race detector, a full table can occupy an agent for that long.
+func (p *process) putOnce(key client.Key) error {
+	for {
+		_, err := p.socket.WithKey(key).Put(p.ctx, "door", nil, client.PutOptions{})
+		if code := client.Code(err); code != api.CodeNoLeader && code != api.CodeOutcomeUnknown {
+			return err
+		}
+	}
+}
+
 func TestFullTableOfKeys(t *testing.T) {
 	testenv.Slow(t)
 	s := newHeavySite(t, 1, 1)
 	p := s.foundPackaged(0)
 	p.voters(1)
 	s.check(p.restore(s.fullTable()))
-	put := func(key string) error {
-		_, err := p.socket.WithKey(client.Key{Text: key}).Put(s.ctx, "door", []byte("open"), client.PutOptions{})
-		return err
-	}
 	list, err := p.socket.List(s.ctx, "", client.ListOptions{})
 	s.check(err)
 	// This one replaces the key with since.
-	if _, err := p.socket.WithKey(client.Key{Text: "k", Since: list.Applied}).Put(s.ctx, "door", nil, client.PutOptions{}); err != nil {
-		t.Fatal(err)
-	}
-	if err := put("finds no room"); client.Code(err) != api.CodeTooManyKeys {
+	s.check(p.putOnce(client.Key{Text: "k", Since: list.Applied}))
+	if err := p.putOnce(client.Key{Text: "finds no room"}); client.Code(err) != api.CodeTooManyKeys {
 		t.Fatalf("got %v, want too_many_keys", err)
 	}
 	p.finding("idempotency_full", "Edgeraft-Key-Since")
@@ -63,19 +67,15 @@ func TestRestoreWithdrawsNoPromisedKey(t *testing.T) {
 			s := newHeavySite(t, 1, 1)
 			p := s.foundPackaged(0)
 			p.voters(1)
-			put := func(key client.Key) error {
-				_, err := p.socket.WithKey(key).Put(s.ctx, "door", nil, client.PutOptions{})
-				return err
-			}
-			s.check(put(client.Key{Text: "forgettable", Since: 1}))
-			s.check(put(client.Key{Text: "forgettable, too", Since: 1}))
+			s.check(p.putOnce(client.Key{Text: "forgettable", Since: 1}))
+			s.check(p.putOnce(client.Key{Text: "forgettable, too", Since: 1}))
 			for i := range ownKeys {
-				s.check(put(client.Key{Text: "own" + strconv.Itoa(i)}))
+				s.check(p.putOnce(client.Key{Text: "own" + strconv.Itoa(i)}))
 			}
 			if err := p.restore(s.fullTable()); client.Code(err) != want {
 				t.Fatalf("got %v, want %q", err, want)
 			}
-			err := put(client.Key{Text: "1"})
+			err := p.putOnce(client.Key{Text: "1"})
 			if known := client.Code(err) == api.CodeKeyReused; known != (want == "") {
 				t.Errorf("the backup's oldest key got %v", err)
 			}
