@@ -22,10 +22,11 @@ export GOFLAGS
 # The race detector finds nothing in a single goroutine, and makes it up to ten times as slow.
 # These packages run without it.
 single_threaded=(./raft ./raft/wire ./raft/rafttest ./app/envelope ./internal/test/archtest ./internal/data/replica/takeover ./internal/test/partsim ./internal/monitor/tolerance)
-# In these packages only the long sequential tests run without it.
-mixed=(./app ./boltlog ./app/kv ./internal/monitor/health ./internal/test/powercut ./internal/data/replica ./internal/data/replica/stream)
+# In these packages only the long tests run without it.
+mixed=(./app ./app/internal/fair ./app/queue ./boltlog ./app/kv ./internal/monitor/health ./internal/test/powercut ./internal/data/replica ./internal/data/replica/stream)
 long_tests='AgainstAModel|SnapshotRoundTrip|FlippedBits|RandomPages|RandomSaves|Every(Operation|Call)Fails|DiskFullIsAMode'
 long_tests+='|Inspect(AgreesWithOpen|While|Damage)|WeeksWithoutAWrongAlarm|SlowCallersOnTheRouteTable'
+long_tests+='|ProposalsInFlightLeaveTheReserve|OnlyBadJobsAreSetAside'
 long_tests+='|^TestSQLite$|^TestRandomChanges$|^TestPowerCuts$|FirstCopyResumes|FullDiskAndIdle'
 long_tests+='|RenameCostsNoContent|OnlyTheTailOfALogIsRead|EndOfADatabaseCostsItsLastPages'
 long_tests+='|^TestSimulation$|OutlastsCrashLoop|OutlastsLargeRewrite|RestoreOfLargeDeletion|FailoversDoNotUseUpCard|DamageUnderRunningProgram'
