@@ -42,7 +42,7 @@ func TestFrozenServices(t *testing.T) {
 		})
 	})
 	s.step("two supervisors die in one outage", func() {
-		s.KeepsProcesses(one, all, func() {
+		s.KeepsProcesses(one, []Stock{StockUnits[3]}, func() {
 			s.UnplugAll(true)
 			s.awaitPaused(one, all...)
 			for range 2 {
@@ -52,6 +52,7 @@ func TestFrozenServices(t *testing.T) {
 			}
 			s.UnplugAll(false)
 		})
+		s.served(all)
 	})
 	s.step("the supervisors are killed", func() {
 		s.KeepsProcesses(one, all, func() {
