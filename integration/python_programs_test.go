@@ -70,6 +70,23 @@ func TestRandomPythonPrograms(t *testing.T) {
 	t.Logf("runs: %s", out[strings.LastIndex(string(out), "{"):])
 }
 
+// TestPythonOutcomes runs the simulations of objects, and programs beside those with the modules of releases.
+func TestPythonOutcomes(t *testing.T) {
+	t.Parallel()
+	needPython(t)
+	env := []string{
+		"PYTHONPATH=../python:../python/tests",
+		envBinary + "=" + program[len(program)-1],
+		"EDGERAFT_TEST_OLDER=" + lab.ReleaseBinary(t, lab.FourthRelease),
+		"EDGERAFT_TEST_MODULES=" + lab.ReleaseModule(t, lab.FourthRelease) + " " + lab.ReleaseModule(t, lab.FifthRelease),
+	}
+	tests := lab.New(t, 1).Start(1, lab.Command{Name: "Python", Env: env,
+		Args: []string{"python3", "-B", "-m", "unittest", "test_ledger", "test_simulation", "test_earlier"}})
+	if err := tests.Wait(15 * time.Minute); err != nil {
+		t.Errorf("%v\n%s", err, tests.Log())
+	}
+}
+
 // Both modules work on one object, with the agents of that release and after their upgrade.
 func TestPythonModuleOfARelease(t *testing.T) {
 	t.Parallel()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -83,8 +84,9 @@ func TestPythonClient(t *testing.T) {
 		}
 	}
 	for name, python := range versions {
-		clients[name] = lab.Start(t, lab.Command{Name: "the Python " + name, Env: append(env[:len(env):len(env)], env[0]+":../python/tests"),
-			Args: append(python, "-X", "dev", "-W", "error", "-m", "unittest", "test_locks", "test_types", "test_objects", "test_edits", "test_reads", "test_unsigned", "test_disputes")})
+		withTests := slices.Concat(env, []string{env[0] + ":../python/tests", "EDGERAFT_TEST_PYTHON=" + strings.Join(python, " ")})
+		clients[name] = lab.Start(t, lab.Command{Name: "the Python " + name, Env: withTests,
+			Args: append(python, "-X", "dev", "-W", "error", "-m", "unittest", "test_locks", "test_types", "test_objects", "test_edits", "test_reads", "test_outcomes", "test_blocks")})
 	}
 	for name, client := range clients {
 		if err := client.Wait(10 * time.Minute); err != nil {

@@ -128,16 +128,6 @@ class Agent:
             raise
         return answer
 
-    async def tell(self, method: str, path: str, query: Query, deadline: float, body: bytes) -> None:
-        """Sends a request, and does not wait for the answer. The kernel delivers it even if this program is killed."""
-        connection = await self._connect(deadline)
-        try:
-            await self.io.send(connection, _request(method, path, query, body, None), deadline)
-        except OSError as error:
-            raise Error("unreachable", f"the agent ended the connection: {error}") from error
-        finally:
-            self.io.close(connection)
-
     async def _connect(self, deadline: float) -> Any:
         try:
             return await self.io.connect(self.path, deadline)

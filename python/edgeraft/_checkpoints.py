@@ -1,14 +1,14 @@
 """Stores the checkpoints that are due."""
 from __future__ import annotations
 
-import contextlib
 import logging
 from typing import NamedTuple
 
-from ._agent import Agent, Query
+from ._agent import Query
 from ._item import Error
-from ._lease import clock
+from ._remote import Remote
 from ._signal import Signal
+from ._text import Text
 
 # After these codes a checkpoint is offered again, with pauses in seconds. Each offer may write to the cards.
 NO_ROOM = {"log_full", "disk_full", "state_full"}
@@ -18,10 +18,10 @@ LAST_ROOM_PAUSE = 60
 log = logging.getLogger("edgeraft")
 
 
-class State(NamedTuple):
+class Checkpoint(NamedTuple):
     lineage: str
     number: int
-    data: bytes
+    text: Text
 
     def position(self) -> Query:
         return {"lineage": self.lineage, "number": self.number}
@@ -30,34 +30,27 @@ class State(NamedTuple):
 class Checkpoints:
     """The guard of `signal` protects the fields."""
 
-    def __init__(self, agent: Agent, path: str, signal: Signal) -> None:
-        self._agent = agent
-        self._path = path + "/checkpoint"
+    def __init__(self, remote: Remote, signal: Signal) -> None:
+        self._remote = remote
         self._signal = signal
-        self._unsent: State | None = None  # the newest one that is due
+        self._unsent: Checkpoint | None = None  # the newest one that is due
+        self.last_text: Text | None = None  # of that, also after it is sent
         self._no_room = False  # the cluster had none for the last one
 
-    def offer(self, state: State) -> None:
-        self._unsent = state
+    def offer(self, checkpoint: Checkpoint) -> None:
+        self._unsent = checkpoint
+        self.last_text = checkpoint.text
 
     def are_sent(self) -> bool:
         return self._unsent is None or self._no_room
 
-    async def disavow(self, wrong: State) -> None:
-        """Gives up all that has grown from a state that differs from the stored one. The agent refuses that state,
-        drops what it was handed, and makes the finding."""
-        with self._signal.guard:
-            self._unsent = None
-        with contextlib.suppress(Error):
-            await self._agent.attempt("PUT", self._path, wrong.position(), clock() + self._agent.timeout, wrong.data)
-
     async def run(self) -> None:
         pause = FIRST_ROOM_PAUSE
         while True:
-            await self._signal.until(lambda: self._unsent is not None, None)
+            await self._signal.when(lambda: self._unsent is not None, None)
             sending = self._unsent
             assert sending
-            code = await self._store(sending)
+            code = await store(self._remote, sending)
             with self._signal.guard:
                 self._no_room = code in NO_ROOM  # an object whose commands are at their limit gets no later checkpoint
                 if self._unsent is sending and not self._no_room and code != "again":
@@ -67,14 +60,15 @@ class Checkpoints:
                 await self._signal.sleep(pause)
             pause = min(2 * pause, LAST_ROOM_PAUSE) if self._no_room else FIRST_ROOM_PAUSE
 
-    async def _store(self, state: State) -> str:
-        """Returns the code of a refusal, "again" without an answer, or ""."""
-        try:
-            await self._agent.call("PUT", self._path, state.position(), state.data)
-        except Error as error:
-            if self._agent.is_transient(error):
-                return "again"
-            if error.code not in ("unknown_position", "state_differs"):
-                log.error("a checkpoint was not stored: %s", error)
-            return error.code
-        return ""
+
+async def store(remote: Remote, checkpoint: Checkpoint) -> str:
+    """Returns the code of a refusal, "again" without an answer, or ""."""
+    try:
+        await remote.store(checkpoint.position(), checkpoint.text.data)
+    except Error as error:
+        if remote.is_transient(error):
+            return "again"
+        if error.code not in ("unknown_position", "state_differs"):
+            log.error("a checkpoint was not stored: %s", error)
+        return error.code
+    return ""

@@ -13,29 +13,13 @@ from ._classes import Classes
 
 TYPED = "edgeraft-typed-1"  # a plain state is an object, and a typed one is an array that begins with this
 NEEDS_TYPES = " (with arguments that need a newer edgeraft module)"
-REQUEST = b'{"edgeraft":"checkpoint"}'  # a command that asks the programs to store their state
-SEAL = b'{"edgeraft":"seal",'  # begins a command that is a Seal
-
-Claim = tuple[int, str]  # a number, and the digest of the sender's state there
 
 
 class Call(NamedTuple):
     """A command that calls a method."""
 
     name: str
-    sender: str  # random, so that the caller finds its result
-    code: str  # the fingerprint of the method in the sender's program; "" if it gave none
-    after: Claim | None
     fields: dict[str, Any]
-
-
-class Seal(NamedTuple):
-    """A command that changes nothing, and by which a replay is checked."""
-
-    claim: Claim
-    attributes: list[str]  # of the sender's state, if a program with further ones must check it too
-    codes: dict[str, str]  # the sender's fingerprints, if it lends them to commands without one
-    is_witness: bool  # the sender has only run the last commands, so its outcome counts no more than that of others
 
 
 class Codec:
@@ -56,33 +40,26 @@ class Codec:
         """Raises ValueError, with a reason that begins with "it"."""
         state = json.loads(data)
         if isinstance(state, list) and len(state) == 2 and state[0] == TYPED:
-            state = self._untyped(state[1])
+            state = self.untyped(state[1])
         if not isinstance(state, dict):
             raise ValueError("it is not of a Python object")  # noqa: TRY004 - the data is wrong, not an argument
         return state
 
-    def matches(self, state: dict[str, Any], data: bytes) -> bool:
-        """Returns whether a state is still what `data` was encoded from. For plain JSON it skips the check of types."""
-        try:
-            return (_json.dump(state) if data.startswith(b"{") else self.encode_state(state)) == data
-        except (TypeError, RecursionError):
-            return False
-
-    def encode_call(self, name: str, args: tuple[Any, ...], kwargs: dict[str, Any], notes: dict[str, Any]) -> bytes:
+    def encode_call(self, name: str, args: tuple[Any, ...], kwargs: dict[str, Any]) -> bytes:
         """Raises TypeError if an argument would not arrive as it is."""
         call: dict[str, Any] = {"call": name, "args": list(args), **({"kwargs": kwargs} if kwargs else {})}
         try:
             _json.check(call, shared=True)
         except TypeError:
             call = {"call": name + NEEDS_TYPES, "typed": self.typed([list(args), kwargs])}
-        return _json.dump({**call, **notes})
+        return _json.dump(call)
 
     def arguments(self, call: Call) -> tuple[list[Any], dict[str, Any]]:
         """Returns the arguments of a call. The state may keep plain ones, so they serve once. Raises ValueError."""
         if "typed" not in call.fields:
             return list(call.fields.get("args", [])), dict(call.fields.get("kwargs", {}))
         try:
-            args, kwargs = self._untyped(call.fields["typed"])
+            args, kwargs = self.untyped(call.fields["typed"])
             return list(args), dict(kwargs)
         except TypeError as error:
             raise ValueError(f"it has no list of arguments: {error}") from error
@@ -98,7 +75,8 @@ class Codec:
         except Exception as error:  # of a program's to_edgeraft
             raise TypeError(f"a conversion raised {error!r}") from error
 
-    def _untyped(self, node: Any) -> Any:
+    def untyped(self, node: Any) -> Any:
+        """Undoes `typed`. Raises ValueError."""
         from ._typed import Reader
 
         try:
@@ -118,24 +96,4 @@ def parse_call(data: bytes) -> Call | None:
         dict(fields.get("kwargs", {}))
     except (TypeError, ValueError, KeyError, RecursionError):
         return None
-    return Call(name.removesuffix(NEEDS_TYPES), str(fields.get("id", "")), str(fields.get("code", "")), _claim_in(fields), fields)
-
-
-def encode_seal(seal: Seal) -> bytes:
-    notes = {"attributes": seal.attributes, "codes": seal.codes, "witness": seal.is_witness}
-    return _json.dump({"edgeraft": "seal", "after": seal.claim, **{name: note for name, note in notes.items() if note}})
-
-
-def parse_seal(data: bytes) -> Seal | None:
-    try:
-        fields = json.loads(data) if data.startswith(SEAL) else {}
-        claim = _claim_in(fields)
-        codes = {name: str(code) for name, code in dict(fields.get("codes", {})).items()}
-        return Seal(claim, list(map(str, fields.get("attributes", []))), codes, bool(fields.get("witness"))) if claim else None
-    except (TypeError, ValueError, RecursionError):
-        return None
-
-
-def _claim_in(fields: dict[str, Any]) -> Claim | None:
-    after = fields.get("after")
-    return (after[0], after[1]) if isinstance(after, list) and list(map(type, after)) == [int, str] else None
+    return Call(name.removesuffix(NEEDS_TYPES), fields)

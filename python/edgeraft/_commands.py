@@ -7,11 +7,16 @@ from typing import Any, Callable
 
 Method = Callable[..., Any]
 NOT_APPLYING = float("inf")
+TIME_WANTED = -2  # in agreed_ms: the command has asked for a time that it does not have yet
 
 # The version of the command that is being applied. A command that calls another one gets that of the same version.
 applying: ContextVar[float] = ContextVar("edgeraft_version", default=NOT_APPLYING)
 agreed_ms: ContextVar[int] = ContextVar("edgeraft_time_ms")
 replicated: set[int] = set()  # the IDs of the objects that follow a cluster
+
+
+class NeedsTime(BaseException):
+    """Ends a command that runs before its commit, because only the commit gives it a time."""
 
 
 class Command:
@@ -56,15 +61,15 @@ class Upgrade:
 
 
 def command(method: Method | None = None, *, since: int = 1) -> Any:
-    """Marks a method that changes the state. It must do the same on every device, so it uses no clock, random
-    number or file. `since` is the version of the code that has it first."""
+    """Marks a method that changes the state. What it makes of the state in the calling program counts on all
+    devices. `since` is the version of the code that has it first."""
     if method is None:
         return lambda later: Command({since: later})
     return Command({since: method})
 
 
 def upgrade(version: int) -> Callable[[Method], Upgrade]:
-    """Marks a method that converts the state of the previous version. Every device runs it once, at the switch."""
+    """Marks a method that converts the state of the previous version. It takes effect once, at the switch."""
     return lambda method: Upgrade(version, method)
 
 
@@ -73,6 +78,9 @@ def time_ms() -> int:
     never decreases. It is no date, so only the difference of two values has a meaning."""
     if applying.get() == NOT_APPLYING:
         raise RuntimeError("only a method with @edgeraft.command has an agreed time")
+    if agreed_ms.get() < 0:
+        agreed_ms.set(TIME_WANTED)
+        raise NeedsTime
     return agreed_ms.get()
 
 

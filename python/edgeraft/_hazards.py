@@ -1,37 +1,18 @@
-"""What the source of a method shows about it.
-
-A read that may write is checked at each call, however large the state is. A command that may depend on anything which its
-fingerprint does not cover has its outcome sealed before its caller goes on. In doubt, a method counts as one of those.
-"""
+"""What the source of a method shows about its writes. A read that may write is checked at each call, however large the state is."""
 from __future__ import annotations
 
 import ast
-import builtins
-import logging
 from collections.abc import Iterator
-from enum import Enum
-from numbers import Number
-from types import ModuleType
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
-from ._classes import is_own
 from ._commands import Command
-from ._fingerprint import CONSTRUCTORS, FILLING_METHODS, Source, Used, Walk, names_in
+from ._source import CONSTRUCTORS, Source, Walk, names_in
 
+FILLING_METHODS = {"update", "append", "extend", "add", "insert", "setdefault"}
 CHANGING_METHODS = FILLING_METHODS | {"pop", "popitem", "remove", "discard", "clear", "sort", "reverse", "appendleft", "popleft", "move_to_end"}
 CHANGING_FUNCTIONS = {"heappush", "heappop", "heapify", "insort", "shuffle", "setattr"}  # of their first argument
 PASSING_ON = CHANGING_METHODS | {"get"}  # the calls whose result may be a part of what they are called on
 SELF = "."  # in place of an attribute: the object itself
-
-PURE_MODULES = {"builtins", "edgeraft", "math", "json", "re", "collections", "itertools", "functools", "operator", "heapq", "bisect", "copy",
-                "dataclasses", "enum", "typing", "decimal", "fractions", "statistics", "datetime", "string", "logging", "hashlib", "base64"}
-OUTSIDE_BUILTINS = {"open", "input", "id", "hash", "eval", "exec", "globals", "__import__"}
-OUTSIDE_METHODS = {"read_text", "read_bytes", "open", "exists", "stat", "iterdir", "glob", "fromtimestamp", "astimezone", "timestamp"}
-PLAIN_DATA = (Number, str, bytes, dict, list, tuple, set, frozenset, range, Enum, type(None))
-
-KEEPING_ORDER = {"list", "tuple", "iter", "enumerate", "zip", "map", "filter", "join", "extend", "deque", "str", "sum", "fromkeys", "dict"}
-IGNORING_ORDER = {"sorted", "min", "max", "set", "frozenset", "len", "any", "all"}  # unless a key makes ties
-ORDERED = KEEPING_ORDER | {"sorted", "range", "items", "keys", "values", "split"}
 
 
 class Write(NamedTuple):
@@ -46,14 +27,6 @@ class Hazards(NamedTuple):
     fills: frozenset[tuple[str, str]]  # those that it does not just empty or reset, each with the function that does so
     uses: frozenset[str] | None  # the attributes of anything, except where it empties them; None if its code is not all known
     is_setter: bool | None  # it always returns the same, or only stores its arguments; None without source
-    looks_outside: bool
-    loops_over: frozenset[str]  # attributes; "" stands for a part of one, or for a variable
-
-    def is_fragile(self, state: dict[str, Any], *encoded: bytes) -> bool:
-        """Returns whether the same code may give another outcome in another process. `encoded` has the state and the call."""
-        if self.looks_outside or ("" in self.loops_over and any(b'set",' in data for data in encoded)):
-            return True
-        return any(isinstance(state.get(name), (set, frozenset)) for name in self.loops_over)
 
 
 def hazards_of(home: type, member: object, version: int, sources: dict[str, Source]) -> Hazards:
@@ -61,38 +34,13 @@ def hazards_of(home: type, member: object, version: int, sources: dict[str, Sour
     walk = Walk(home, version if isinstance(member, Command) else 0, sources)  # a read cannot run a command
     walk.code(member)
     writes = [write for function in walk.functions if function.name not in CONSTRUCTORS for write in _writes(function)]
-    loops_over = frozenset(_attribute_of_self(source, function) for function in walk.functions for source in _loops(function))
     nodes = [node for function in walk.functions for node in ast.walk(function)]
-    has_set = any(map(_makes_set, nodes)) or any(isinstance(used.value, (set, frozenset)) for used in walk.used)
-    is_covered = walk.is_whole and all(_is_covered(used, home) for used in walk.used)
     return Hazards(
         writes=frozenset(write.attribute for write in writes),
         fills=frozenset((write.attribute, write.function) for write in writes if write.fills),
         uses=_uses(nodes) if walk.has_source and not any(_called(node) in ("getattr", "setattr", "vars") for node in nodes) else None,
         is_setter=_is_setter(walk.functions[0], writes) if walk.functions else None,
-        looks_outside=not is_covered or (has_set and "" in loops_over) or any(_called(node) in OUTSIDE_METHODS for node in nodes),
-        loops_over=loops_over,
     )
-
-
-def _is_covered(used: Used, home: type) -> bool:
-    """Returns whether a name means the same wherever the fingerprint is the same."""
-    value = used.value
-    if not used.exists:
-        return used.name not in OUTSIDE_BUILTINS and hasattr(builtins, used.name)
-    if used.is_changed:
-        return False
-    if isinstance(value, (logging.Logger, Command, property, staticmethod, classmethod)):
-        return True
-    if isinstance(value, PLAIN_DATA):
-        return used.has_source
-    if isinstance(value, ModuleType):
-        module = value.__name__
-    elif callable(value):
-        module = getattr(value, "__module__", None) or ""
-    else:  # an instance, such as a pattern or the parsed arguments
-        return used.has_source and type(value).__module__ in ("re", "datetime")
-    return module.lstrip("_").partition(".")[0] in PURE_MODULES or is_own(module, home)
 
 
 def _called(node: ast.AST) -> str:
@@ -100,37 +48,8 @@ def _called(node: ast.AST) -> str:
     return getattr(node.func, "id", getattr(node.func, "attr", "")) if isinstance(node, ast.Call) else ""
 
 
-def _makes_set(node: ast.AST) -> bool:
-    if isinstance(node, ast.BinOp):
-        return bool({_called(node.left), _called(node.right)} & {"keys", "items"})
-    return isinstance(node, (ast.Set, ast.SetComp)) or _called(node) in ("set", "frozenset")
-
-
-def _loops(node: ast.AST) -> Iterator[ast.AST]:
-    """Yields what some code takes in its own order, unless that is plainly no set."""
-    sources: list[ast.expr] = []
-    if isinstance(node, (ast.For, ast.comprehension)):
-        sources = [node.iter]
-    elif isinstance(node, (ast.Starred, ast.FormattedValue)):
-        sources = [node.value]
-    elif isinstance(node, ast.Call) and (_called(node) in KEEPING_ORDER or any(keyword.arg == "key" for keyword in node.keywords)):
-        sources = node.args
-    elif _called(node) in IGNORING_ORDER or isinstance(node, ast.SetComp):
-        return
-    for source in sources:
-        is_ordered = isinstance(source, (ast.List, ast.Tuple, ast.Constant, ast.ListComp, ast.GeneratorExp))
-        if not is_ordered and _called(source) not in ORDERED:
-            yield source
-    for child in ast.iter_child_nodes(node):
-        yield from _loops(child)
-
-
 def _parameters(function: ast.FunctionDef) -> list[str]:
     return [parameter.arg for parameter in function.args.posonlyargs + function.args.args]
-
-
-def _attribute_of_self(node: ast.AST, function: ast.FunctionDef) -> str:
-    return node.attr if isinstance(node, ast.Attribute) and [getattr(node.value, "id", "")] == _parameters(function)[:1] else ""
 
 
 def _uses(nodes: list[ast.AST]) -> frozenset[str]:

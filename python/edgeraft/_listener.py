@@ -42,12 +42,16 @@ class Listener:
     def listens(self) -> bool:
         return bool(self.on_command or self._on_gap)
 
+    def has_heard(self, number: int) -> bool:
+        """Returns whether the hook has returned for all commands up to a number."""
+        return self._told >= number
+
     async def command(self, number: int, applied: Applied | None) -> None:
         """Passes a step of the stream on. `applied` is None for a step that is no call of a method."""
         if number > self._told:
-            self._told = number
             if applied and self.on_command:
                 await _tell(self.on_command, applied, f"on_command failed for command {number}")
+            self._told = number
 
     async def checkpoint(self, lineage: str, number: int) -> None:
         is_replaced = self._lineage not in ("", lineage)

@@ -1,4 +1,4 @@
-"""A program's object as a state machine: the lines of its stream go in, and no I/O happens."""
+"""A program's object: runs its steps, and encodes and loads its state. No I/O happens here."""
 from __future__ import annotations
 
 import contextlib
@@ -9,35 +9,40 @@ import weakref
 from collections import deque
 from collections.abc import Iterable, Iterator
 from functools import cached_property
-from typing import Any, NamedTuple
+from typing import Any
 
+from ._blocks import Blocks
 from ._classes import Classes
-from ._codec import Call, Codec
-from ._commands import Command, Upgrade, agreed_ms, applying, replicated
-from ._fingerprint import Source, fingerprints
+from ._codec import Call, Codec, parse_call
+from ._commands import (
+    TIME_WANTED,
+    Command,
+    NeedsTime,
+    Upgrade,
+    agreed_ms,
+    applying,
+    replicated,
+)
+from ._entries import Step
 from ._hazards import Hazards, hazards_of
 from ._item import Error, StateError
-from ._meaning import has_cache_name, put_back
+from ._ledger import MAX_STATE_BYTES, State
+from ._meaning import differing, has_cache_name, meaning, put_back
+from ._results import Result, detached
+from ._source import Source
 
-MAX_STATE_BYTES = 4 << 20  # object.MaxCheckpointBytes
 # An attribute that __init__ gives such a value belongs to this process, and is not stored.
 LOCAL_TYPES = (type(threading.Lock()), type(threading.RLock()), threading.Condition, threading.Event, logging.Logger)
 
-_known_code: weakref.WeakKeyDictionary[type, dict[tuple[str, int], str]] = weakref.WeakKeyDictionary()
 _known_hazards: weakref.WeakKeyDictionary[type, dict[str, Hazards]] = weakref.WeakKeyDictionary()
 
 
-class Outcome(NamedTuple):
-    result: Any
-    error: BaseException | None
-
-
 class Lacking(Exception):
-    """This program cannot run a command. The text goes on after "command 7, deposit,"."""
+    """This program cannot run a command."""
 
 
 class Machine:
-    """The object, and how far it has come. It does not keep the object alive."""
+    """It does not keep the object alive."""
 
     def __init__(self, target: object, types: Iterable[type]) -> None:
         self.kind = type(target)
@@ -45,22 +50,18 @@ class Machine:
         _check_class(target, members)
         self.commands = {name: m for name, m in members.items() if isinstance(m, Command)}
         self._upgrades = sorted((m for m in members.values() if isinstance(m, Upgrade)), key=lambda u: u.version)
-        self._versions = {1, *(v for c in self.commands.values() for v in c.methods), *(u.version for u in self._upgrades)}
-        self.newest = max(self._versions)
-        if self.kind not in _known_code:
+        self.newest = max([*(v for c in self.commands.values() for v in c.methods), *(u.version for u in self._upgrades)])
+        if self.kind not in _known_hazards:
             sources: dict[str, Source] = {}
             _known_hazards[self.kind] = {name: hazards_of(self.kind, member, self.newest, sources) for name, member in members.items()}
-            _known_code[self.kind] = fingerprints(self.kind, self.commands, self._versions, sources)
         self.hazards = _known_hazards[self.kind]
         self._target = weakref.ref(target)
-        self.lineage = ""
-        self.number = 0
-        self.version = 0  # in force at number
-        self.has_grown = False  # the state has attributes that the last checkpoint lacks
+        self.version = 0  # of the state that the object has
         self._local = {name: value for name, value in vars(target).items() if isinstance(value, LOCAL_TYPES)}
         self._attributes = vars(target).keys() - self._local.keys()
         self.codec = Codec(Classes(self.kind, types, vars(target)))
-        self._first = self.encode(target)
+        self._blocks = Blocks(self.codec)
+        self.first = self.encode(target)  # the state of __init__
         replicated.add(id(target))
         weakref.finalize(target, replicated.discard, id(target))
 
@@ -70,20 +71,6 @@ class Machine:
         if target is None:
             raise Error("closed", "this replicated object was dropped")
         return target
-
-    def code(self, name: str) -> str:
-        """Returns the fingerprint of a command at the version in force."""
-        return _known_code[self.kind].get((name, max(v for v in self._versions if v <= max(self.version, 1))), "")
-
-    def codes(self) -> dict[str, str]:
-        return {name: self.code(name) for name in self.commands}
-
-    def newest_code(self, name: str) -> str:
-        return _known_code[self.kind][name, self.newest]
-
-    def is_fragile(self, name: str, *encoded: bytes) -> bool:
-        """Returns whether the same code may not repeat a command. `encoded` has the state and the call."""
-        return name in self.commands and self.hazards[name].is_fragile(vars(self.target), *encoded)
 
     def is_cache(self, attribute: str) -> bool:
         """What a command uses is data, whatever its name is."""
@@ -117,88 +104,101 @@ class Machine:
         return {name: value for name, value in vars(target).items() if name not in self._local}
 
     def encode(self, target: object) -> bytes:
-        """Returns a checkpoint. Raises StateError if a device that restores it would get another state."""
+        """Returns the bytes of a state. Raises StateError if a device that loads them would get another state."""
         state = self.state(target)
+        is_own = target is self._target()
         try:
-            if self.version in (0, self.newest) and not self._attributes <= state.keys():
+            if is_own and self.version in (0, self.newest) and not self._attributes <= state.keys():
                 raise TypeError("an attribute of __init__ was deleted; set it to None")
-            data = self.codec.encode_state(state)
+            data = self._blocks.encode(state) if is_own else self.codec.encode_state(state)
         except TypeError as error:
             raise StateError("state_not_json", f"the state of {self.kind.__name__} cannot be stored: {error}") from None
         if len(data) > MAX_STATE_BYTES:
             raise StateError("too_large", f"the state of {self.kind.__name__} has {len(data)} bytes, and at most {MAX_STATE_BYTES} can be stored")
         return data
 
-    def load(self, target: object, data: bytes) -> bool:
-        """Gives an object the state of a checkpoint. Returns whether that lacks attributes of __init__."""
+    def decode(self, data: bytes) -> dict[str, Any]:
         try:
-            state = self.codec.decode_state(data)
+            return self.codec.decode_state(data)
         except ValueError as error:
             raise Error("wrong_version", f"the stored state cannot be read: {error}; nothing is lost, so correct the program, and start again") from None
-        vars(target).clear()
-        vars(target).update(state, **self._local)
-        self._add_new_attributes(target)
-        return bool(self.state(target).keys() - state.keys())
+
+    def matches(self, data: bytes) -> bool:
+        """Returns whether the object still is what `data` was encoded from."""
+        with contextlib.suppress(StateError):
+            return self.encode(self.target) == data
+        return False
+
+    def changes(self, data: bytes) -> list[str]:
+        """Returns the attributes in which the object differs from an encoded state."""
+        return differing(meaning(self.codec, self.decode(data)), meaning(self.codec, self.state(self.target)))
 
     def put_back(self, data: bytes) -> None:
-        """Undoes a change. It keeps the values that it can, because the program may refer to them from outside of the state."""
+        """Gives the object a state. It keeps the values that it can, because the program may refer to them from outside."""
         target = self.target
-        put_back(vars(target), {**self.codec.decode_state(data), **self._local})
-        if not self.codec.matches(self.state(target), data):
-            self.load(target, data)
+        put_back(vars(target), {**self.decode(data), **self._local})
+        if not self.matches(data):
+            vars(target).clear()
+            vars(target).update(self.decode(data), **self._local)
+        self._add_new_attributes(target, self.version)
 
-    def copy(self, data: bytes) -> object:
-        """Returns another object of the class, with the state of a checkpoint."""
+    def copy(self, state: State) -> object:
+        """Returns another object of the class."""
         twin = object.__new__(self.kind)
-        self.load(twin, data)
+        vars(twin).update(self.decode(state.text.data if state.version else self.first), **self._local)
+        self._add_new_attributes(twin, state.version)
         return twin
 
-    def restore(self, lineage: str, number: int, version: int, data: bytes) -> None:
-        """Replaces the state by a checkpoint."""
-        self._need(version)
-        self.version = version
-        self.has_grown = self.load(self.target, data if number else self._first)
-        self.lineage = lineage
-        self.number = number
-
-    def switch(self, number: int, version: int, time_ms: int) -> None:
-        """Goes on to a later version. A new object has the state of its own __init__, and needs no conversion."""
-        self._need(version)
-        for step in self._upgrades:
-            if 0 < self.version < step.version <= version:
-                try:
-                    with _applying(step.version, time_ms):
-                        step.method(self.target)
-                except Exception as error:
-                    raise Error("upgrade_failed", f"{step.method.__name__} raised {error!r}; correct it, and start again") from error
-        self.number = number
-        self.version = version
-        self._add_new_attributes(self.target)
-
-    def run(self, target: object, call: Call, time_ms: int) -> Outcome:
-        """Runs a command on an object. Raises Lacking."""
-        method = self.commands[call.name].at(self.version) if call.name in self.commands else None
-        if method is None:
-            raise Lacking(f"is no command of version {self.version} of this program")
-        try:
-            args, kwargs = self.codec.arguments(call)
-        except ValueError as error:
-            raise Lacking(f"cannot be read: {error}") from error
-        try:
-            with _applying(self.version, time_ms):
-                return Outcome(method(target, *args, **kwargs), None)
-        except MemoryError:
-            raise  # other devices may have enough
-        except (Exception, SystemExit) as error:  # noqa: BLE001 - it is the command's result
-            return Outcome(None, error)
-
-    def _need(self, version: int) -> None:
+    def need(self, version: int) -> None:
         if version > self.newest:
             raise Error("wrong_version", f"version {version} is in force, and this program has version {self.newest}; run the newer program")
 
-    def _add_new_attributes(self, target: object) -> None:
-        if self.version == self.newest and not self._attributes <= vars(target).keys():
-            for name, value in self.codec.decode_state(self._first).items():
+    def run(self, target: object, step: Step) -> Result:
+        """Runs a step on an object. Raises Lacking before any change, and NeedsTime."""
+        if step.switches_to:
+            self._switch(target, step)
+        elif call := parse_call(step.data):
+            return self._call(target, step, call)
+        return Result(None)
+
+    def _switch(self, target: object, step: Step) -> None:
+        """A new object has the state of its own __init__, and needs no conversion."""
+        if step.switches_to > self.newest:
+            raise Lacking(f"step {step.number} switches to version {step.switches_to}, which this program lacks")
+        for upgrade in self._upgrades:
+            if 0 < step.version < upgrade.version <= step.switches_to:
+                try:
+                    with _applying(upgrade.version, step.time_ms):
+                        upgrade.method(target)
+                except Exception as error:
+                    raise Error("upgrade_failed", f"{upgrade.method.__name__} raised {error!r}; correct it, and start again") from error
+        if target is self._target():
+            self.version = step.switches_to
+        self._add_new_attributes(target, step.switches_to)
+
+    def _call(self, target: object, step: Step, call: Call) -> Result:
+        method = self.commands[call.name].at(step.version) if call.name in self.commands else None
+        if method is None:
+            raise Lacking(f"command {step.number}, {call.name}, is no command of version {step.version} of this program")
+        try:
+            args, kwargs = self.codec.arguments(call)
+        except ValueError as error:
+            raise Lacking(f"command {step.number}, {call.name}, cannot be read: {error}") from error
+        with _applying(step.version, step.time_ms):
+            try:
+                value = method(target, *args, **kwargs)
+            except MemoryError:
+                raise  # other devices may have enough
+            except (Exception, SystemExit) as error:  # noqa: BLE001 - it is the command's result
+                return Result(None, error)
+        try:
+            return Result(detached(value))
+        except Exception as error:  # noqa: BLE001 - the state is right all the same
+            return Result(None, TypeError(f"the command took effect, but its result cannot be copied: {error}"))
+
+    def _add_new_attributes(self, target: object, version: int) -> None:
+        if version == self.newest and not self._attributes <= vars(target).keys():
+            for name, value in self.decode(self.first).items():
                 vars(target).setdefault(name, value)
 
 
@@ -208,6 +208,8 @@ def _applying(version: int, time_ms: int) -> Iterator[None]:
     time_token = agreed_ms.set(time_ms)
     try:
         yield
+        if agreed_ms.get() == TIME_WANTED:  # the command has caught the exception
+            raise NeedsTime
     finally:
         applying.reset(version_token)
         agreed_ms.reset(time_token)

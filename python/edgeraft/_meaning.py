@@ -4,10 +4,9 @@ from __future__ import annotations
 import dataclasses
 import json
 import re
-import zlib
 from collections import Counter, OrderedDict, deque
 from collections.abc import Container
-from typing import Any, NamedTuple
+from typing import Any
 
 from ._codec import Codec
 
@@ -16,20 +15,6 @@ GROWING = {dict, list, set, deque, OrderedDict, Counter}
 EMPTY: tuple[Any, ...] = (None, 0, "", {}, ["list"], ["set"])  # in the form of _typed
 CACHE_NAME = re.compile(r"(^|_)cache$|[a-z]Cache$|^_.*[Cc]ache")
 CACHE_WORD = re.compile(r"(^|_)(cache|cached|memo|dirty|stale|valid|hits|misses)(_|$)|[a-z]Cache$")
-
-
-class Sample(NamedTuple):
-    """The encoded state after a command."""
-
-    number: int
-    data: bytes
-    attributes: tuple[str, ...]
-    caches: tuple[str, ...]  # among those
-
-    def is_exact(self) -> bool:
-        """Returns whether no look at the object can have added to it. A small state is put back after each one."""
-        may_differ = bool(self.caches) or b'["defaultdict",' in self.data
-        return len(self.data) <= SMALL_BYTES or not may_differ
 
 
 class Outline:
@@ -41,6 +26,16 @@ class Outline:
 
     def fits(self, state: dict[str, Any]) -> bool:
         return self._mark(state) == self._marks
+
+    def put_back(self, state: dict[str, Any]) -> list[str]:
+        """Gives the attributes the values that they had. Returns the names of those that had others."""
+        replaced = [name for name in {**self._values, **state} if name not in self._values or name not in state or state[name] is not self._values[name]]
+        state.clear()
+        state.update(self._values)
+        return replaced
+
+    def resized(self, state: dict[str, Any]) -> list[str]:
+        return [name for name, mark in self._mark(state).items() if mark != self._marks.get(name)]
 
     @staticmethod
     def _mark(state: dict[str, Any]) -> dict[str, tuple[int, int]]:
@@ -96,24 +91,6 @@ def _is_filled(old: Any, new: Any) -> bool:
     if type(old) is list and type(new) is list:
         return len(old) == len(new) and all(map(_is_filled, old, new))
     return bool(old == new)
-
-
-def digest(codec: Codec, sample: Sample) -> str:
-    """Returns the checksum that commands carry. That of a large state also ignores the order of text keys."""
-    data = sample.data
-    is_small = len(data) <= SMALL_BYTES
-    if not is_small and sample.is_exact():
-        data = json.dumps(json.loads(data), sort_keys=True).encode()
-    elif not is_small:
-        state = {name: value for name, value in codec.decode_state(data).items() if name not in sample.caches}
-        data = json.dumps(meaning(codec, state), sort_keys=True).encode()
-    kind = zlib.crc32(ascii((is_small, sample.is_exact(), sorted(sample.attributes), [] if is_small else sorted(sample.caches))).encode())
-    return f"{kind & 0xFFFF:04x}{zlib.crc32(data):08x}"
-
-
-def are_comparable(one: str, other: str) -> bool:
-    """Digests of states with other attributes say nothing, so a new attribute raises no doubt."""
-    return one[:4] == other[:4]
 
 
 def meaning(codec: Codec, state: dict[str, Any], exact: Container[str] = ()) -> dict[str, str]:

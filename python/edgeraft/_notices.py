@@ -24,9 +24,10 @@ class Notices:
             self._finding = self._finding or text
         self.warn(subject, text)
 
-    def dispute(self) -> None:
-        self.doubt("dispute", "programs may have had different outcomes of the same commands, and all take one of them; callers "
-                   "may have seen another. Run the same code with the same settings on all devices")
+    def report(self, text: str) -> None:
+        """Is `doubt` for an event, which is told each time."""
+        self._finding = self._finding or text
+        log.warning("%s", text)
 
     def take_finding(self) -> str:
         text = self._finding

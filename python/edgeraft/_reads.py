@@ -10,9 +10,8 @@ from collections.abc import Iterator
 from typing import Any, Callable
 
 from ._item import StateError
-from ._machine import Machine, Outcome
+from ._machine import Machine
 from ._meaning import (
-    Outline,
     are_fillings,
     differing,
     has_cache_name,
@@ -20,16 +19,17 @@ from ._meaning import (
     meaning,
 )
 from ._notices import Notices
-from ._samples import Samples
+from ._results import Result
+from ._sample import Sample
 
 Look = Callable[[Any], Any]
 REPEATS = 8  # of a read whose result has changed, to see whether it always does
 
 
 class Reads:
-    def __init__(self, machine: Machine, samples: Samples, notices: Notices) -> None:
+    def __init__(self, machine: Machine, sample: Sample, notices: Notices) -> None:
         self._machine = machine
-        self._samples = samples
+        self._sample = sample
         self._notices = notices
         self._caches = {name for name in vars(machine.target) if machine.is_cache(name)}  # reads may show further ones
         self._filled: dict[str, Any] = {}  # their copies
@@ -40,20 +40,23 @@ class Reads:
         """Drops what reads have cached, because the state changes."""
         self._filled.clear()
 
-    def run(self, name: str, look: Look, small: bytes | None, rebuild: Callable[[], bytes | None]) -> Any:
-        """Returns what `look` finds. `small` is the encoded state, if that is at hand."""
-        state = vars(self._machine.target)
-        before = small or (self._samples.encode() if self._needs_check(name) else None)
-        outline = None if before else Outline(state)
+    def run(self, name: str, look: Look) -> Any:
+        """Returns what `look` finds."""
+        sample = self._sample
+        if sample.data is None or not sample.fits_outline():
+            sample.undo_stray_change()
+        before = sample.try_encode() if self._needs_check(name) else None
         first = self._try(look)
-        if outline and not outline.fits(state):
-            before = rebuild()
+        if not sample.fits_outline():
+            before = sample.data
         if before:
-            self._check(name, look, first, before)
+            with sample.timed():
+                self._check(name, look, first, before)
+            sample.mark()
         self._check_cache_writes(name)
         if first.error:
             raise first.error
-        return first.result
+        return first.value
 
     def _check_cache_writes(self, name: str) -> None:
         """What a method does to a cache is not checked, so only its source shows that it may be meant as a command."""
@@ -83,14 +86,14 @@ class Reads:
     def _needs_check(self, name: str) -> bool:
         hazards = self._machine.hazards.get(name)
         may_write = name in self._filling or (hazards is not None and not hazards.writes <= self._caches)
-        return may_write or name not in self._cleared or self._samples.have_time()
+        return may_write or name not in self._cleared or self._sample.is_affordable()
 
-    def _try(self, look: Look) -> Outcome:
+    def _try(self, look: Look) -> Result:
         try:
             with self._own_caches():
-                return Outcome(look(self._machine.target), None)
+                return Result(look(self._machine.target), None)
         except Exception as error:  # noqa: BLE001 - it is the read's result
-            return Outcome(None, error)
+            return Result(None, error)
 
     @contextlib.contextmanager
     def _own_caches(self) -> Iterator[None]:
@@ -105,12 +108,12 @@ class Reads:
                 del state[name]
             state.update(pure)
 
-    def _check(self, name: str, look: Look, first: Outcome, before: bytes) -> None:
+    def _check(self, name: str, look: Look, first: Result, before: bytes) -> None:
         """Undoes what a read has changed, and raises an error unless that was only a cache."""
         machine = self._machine
         codec = machine.codec
         self._cleared.add(name)
-        if codec.matches(machine.state(machine.target), before):
+        if machine.matches(before):
             return
         old = codec.decode_state(before)
         keeps_caches = False
@@ -134,6 +137,7 @@ class Reads:
             if not keeps_caches:
                 self.forget()  # a cache may say that what is undone now has been done
             machine.put_back(before)
+            self._sample.mark()
         self._doubt_cache(name, changed)
 
     def _caches_among(self, changed: list[str], read: str, old: dict[str, Any]) -> list[str]:
@@ -159,13 +163,13 @@ class Reads:
                 self._filled[name] = state[name]
                 state[name] = None  # so that put_back leaves the value alone
 
-    def _is_setter(self, name: str, outcome: Outcome) -> bool:
+    def _is_setter(self, name: str, result: Result) -> bool:
         hazards = self._machine.hazards.get(name)
         if hazards is None or hazards.is_setter is None:
-            return outcome.result is None and outcome.error is None
+            return result.value is None and result.error is None
         return hazards.is_setter
 
-    def _is_at_rest(self, read: str, look: Look, first: Outcome, old: dict[str, Any], after: dict[str, str]) -> bool:
+    def _is_at_rest(self, read: str, look: Look, first: Result, old: dict[str, Any], after: dict[str, str]) -> bool:
         """Returns whether further reads find the same and change nothing, except for statistics, as with a filled cache."""
         machine = self._machine
         second = self._try(look)
@@ -180,8 +184,8 @@ def _like_a_cache(read: str, changed: list[str]) -> str:
     return f"{read} has changed {', '.join(changed)} like a cache, and that is not stored. If it is meant to change the state, give it @edgeraft.command"
 
 
-def _are_alike(one: Outcome, other: Outcome) -> bool:
+def _are_alike(one: Result, other: Result) -> bool:
     try:
-        return type(one.error) is type(other.error) and bool(one.result == other.result)
+        return type(one.error) is type(other.error) and bool(one.value == other.value)
     except Exception:  # noqa: BLE001 - such as for the arrays of NumPy
         return False

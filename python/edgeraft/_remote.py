@@ -6,8 +6,7 @@ import logging
 import os
 from typing import Any
 
-from ._agent import Agent, consistency, route
-from ._doubts import Doubt
+from ._agent import Agent, Query, consistency, route
 from ._item import Error, NotFound
 from ._lease import clock
 
@@ -38,13 +37,13 @@ class Remote:
     async def open_stale(self) -> dict[str, Any]:
         """Is `open`, but needs no leader if this device has the object as the program needs it."""
         with contextlib.suppress(NotFound):
-            shown = await self._agent.fetch("GET", self.path, consistency(stale=True))
+            shown = await self.show(stale=True)
             if shown["version"] == self._version and shown.get("encoding") == ENCODING:
                 return self._noted(shown)
         return await self.open()
 
-    async def show(self) -> dict[str, Any]:
-        return await self._agent.fetch("GET", self.path)
+    async def show(self, *, stale: bool = False) -> dict[str, Any]:
+        return await self._agent.fetch("GET", self.path, consistency(stale))
 
     async def append(self, command: bytes) -> dict[str, Any]:
         try:
@@ -55,10 +54,24 @@ class Remote:
         await self.open()  # a restore may have brought back an earlier version
         return await self._agent.change("POST", self.path + "/append", {"version": self._version}, command)
 
-    def explain(self, doubt: Doubt, number: int) -> Error:
-        """Returns the error for a doubt that no checkpoint ends, with the ways out."""
+    async def append_note(self, entry: bytes) -> int:
+        """Appends an entry that is no step, whatever version is in force. Returns its number."""
+        return int((await self._agent.change("POST", self.path + "/append", {}, entry))["number"])
+
+    async def store(self, position: Query, data: bytes) -> None:
+        await self._agent.call("PUT", self.path + "/checkpoint", position, data)
+
+    async def hand_over(self, action: str, query: Query, body: bytes) -> None:
+        """Gives the agent something to store when this program has ended."""
+        await self._agent.attempt("PUT", self.path + action, query, clock() + REPORT_SECONDS, body)
+
+    def is_transient(self, error: Error) -> bool:
+        return self._agent.is_transient(error)
+
+    def explain(self, obstacle: Error, number: int) -> Error:
+        """Returns the error for a step that no program settles, with the ways out."""
         version = f" Keep version {self._version} in it, because that is in force now." if self._version > 1 else ""
-        return Error(doubt.code, f"{self.name}: {doubt.reason}, and no program has stored the state since. Nothing is lost. Start "
+        return Error(obstacle.code, f"{self.name}: {obstacle.message}, and no program has stored the state since. Nothing is lost. Start "
                      f"the program once with the code that those commands had.{version} Or, to take what the present code makes of them, "
                      f"start it once with {REPLAY_VARIABLE}={self.name}:{number} in its environment")
 
@@ -69,13 +82,17 @@ class Remote:
         with contextlib.suppress(Error):
             await self._agent.attempt("PUT", self.path + "/stopped", None, clock() + REPORT_SECONDS, _cut(error.message))
 
-    async def report_unsure(self, reason: str = "") -> None:
-        """Makes it a finding that a change may be lost. Without a reason, it repeats an attempt that has failed."""
+    async def report_unsure(self, reason: str = "") -> bool:
+        """Makes it a finding that a change may be lost, or repeats an attempt that has failed. Returns False if another
+        attempt may succeed soon."""
         self._unsure = self._unsure or reason
         if self._unsure:
-            with contextlib.suppress(Error):
+            try:
                 await self._agent.attempt("PUT", self.path + "/unsure", None, clock() + REPORT_SECONDS, _cut(self._unsure))
-                self._unsure = ""
+            except Error as error:
+                return not self.is_transient(error)
+            self._unsure = ""
+        return True
 
     async def clear_report(self) -> None:
         if self._reported:

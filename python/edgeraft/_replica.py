@@ -10,15 +10,19 @@ from collections.abc import Iterable
 from typing import Any, Callable
 
 from ._agent import Agent
-from ._audit import Done
-from ._follower import Follower, detached
-from ._http import when_dropped
+from ._entries import LOAD
+from ._follower import Follower
+from ._http import Blocking, run, when_dropped
 from ._item import Error, StateError
+from ._lease import clock
 from ._listener import Listener
 from ._machine import LOCAL_TYPES, Machine
 from ._remote import Remote
+from ._results import Result, detached
 
 MAX_CALLS = 32  # at the agent at a time; further ones wait here
+AHEAD_SECONDS = 1  # for which a stale read waits for the outcome of a step that has run already
+PARTING_SECONDS = 10  # for which a program that ends waits for the cluster
 
 _replicas: weakref.WeakSet[Replica] = weakref.WeakSet()
 _starting = threading.Lock()  # for the followers of a forked child
@@ -34,7 +38,7 @@ def _after_fork() -> None:
 @atexit.register
 def _at_exit() -> None:
     for replica in list(_replicas):
-        replica.hand_over()
+        replica.part()
 
 
 os.register_at_fork(after_in_child=_after_fork)
@@ -62,26 +66,32 @@ class Replica:
             if error.code == "wrong_version":
                 await self._remote.report(error)
             raise
-        follower = self._following(shown["number"])
+        follower = self._following()
         try:
-            await self._until(lambda: follower.has_state and follower.is_sure() and (self.stale or follower.checkpoints.are_sent()))
+            await self._until(lambda: follower.has_state)
             if not self.stale:
-                await follower.witness.record()
+                await self._sync(shown, lambda: True)
+                settled = follower.keeper.ledger.settled
+                await self._until(lambda: self._listener.has_heard(min(settled, follower.keeper.ledger.settled)) and follower.checkpoints.are_sent())
+                await self._remote.clear_report()
         except BaseException:
             self.close()
             raise
 
     def close(self) -> None:
-        self.hand_over()
+        self.part()
         self._closed = True
         self._listened_to = None
         if self._process == os.getpid():
             self._closer.detach()
             self._follower.end(Error("closed", "this replicated object was closed"))
 
-    def hand_over(self) -> None:
-        if self._process == os.getpid():
-            self._follower.handover.finish()
+    def part(self) -> None:
+        """Records what only this program knows. It blocks, because an event loop may have ended by then."""
+        if self._process == os.getpid() and not self._follower.signal.ended:
+            agent = Agent(Blocking(), self._agent.path, min(self._agent.timeout, PARTING_SECONDS))
+            with contextlib.suppress(Error):  # another program settles the steps then, and reports that
+                run(self._follower.settler.part(Remote(agent, self._remote.name, self.machine.newest)))
 
     def disown(self) -> None:
         if self._process:
@@ -98,149 +108,157 @@ class Replica:
     async def call(self, name: str, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
         """Commits a command, and returns its result."""
         follower = self._following()
-        if follower.task == self._agent.io.me():
+        if self._is_within(follower):
             raise RuntimeError("on_command cannot wait for a command, since it holds up all later ones; use another thread or task")
-        notes: dict[str, Any] = {"id": os.urandom(8).hex(), "code": self.machine.newest_code(name)}
+        entry = self.machine.codec.encode_call(name, args, kwargs)
         async with self._slots:
-            await self._until(follower.is_sure)
-            with follower.signal.guard:
-                claim = None if follower.audit.orphan() else follower.audit.claim()  # the sender of that one may have another state
-            if claim:
-                notes["after"] = claim
-            command = self.machine.codec.encode_call(name, args, kwargs, notes)
-            done = await self._commit(follower, notes["id"], command)
-            await follower.handover.send()
-            if not done.urgent:
-                await self._seal_if_fragile(follower, name, command)
-        if done.urgent:
-            with contextlib.suppress(Error):
-                await self._until(follower.checkpoints.are_sent)
-        if done.problem:
-            raise StateError(done.code, f"the command took effect, but {done.problem}") from done.outcome.error
-        if done.outcome.error:
-            raise done.outcome.error
-        return done.outcome.result
+            await self._until(lambda: follower.has_state)
+            result, problem = await self._commit(follower, entry)
+        if problem:
+            raise StateError(problem.code, f"the command took effect, but {problem.message}") from result.error
+        if result.error:
+            raise result.error
+        return result.value
 
     async def read(self, name: str, look: Callable[[Any], Any], *, stale: bool) -> Any:
         """Returns a copy of what look finds. Unless it may be stale, every acknowledged command is applied first."""
         follower = self._following()
+        keeper = follower.keeper
         found = []
 
+        def copy(target: object) -> Any:
+            value = look(target)
+            return value if isinstance(value, LOCAL_TYPES) else detached(value)
+
         def take() -> bool:
-            found.append(follower.audit.read(name, lambda target: self._copy(look(target))))
+            found.append(keeper.look(name, copy, stale=stale))
             return True
 
-        if follower.task == self._agent.io.me():
+        if self._is_within(follower):
             with follower.signal.guard:
-                take()
-        elif stale:
-            await self._until(lambda: follower.has_state and follower.is_sure() and take())
+                return copy(self.machine.target) if keeper.runner.is_running else keeper.look(name, copy, stale=False)
+        early = keeper.early  # its method may have woken this reader
+        if stale:
+            began = keeper.ahead_at
+            await follower.signal.until(lambda: not keeper.hides_a_run() or keeper.ahead_at != began, began + AHEAD_SECONDS - clock())
+            await self._until(lambda: follower.has_state and take())
         else:
+            await self._until(lambda: not early or keeper.early != early)
             async with self._slots:
-                await self._sync(take)
-            await follower.witness.record()
-        await follower.handover.send()
+                await self._sync(await self._remote.show(), take)
         await follower.tell_finding()
         return found[0]
 
-    def _copy(self, value: Any) -> Any:
-        return value if isinstance(value, LOCAL_TYPES) else detached(value)
+    def _is_within(self, follower: Follower) -> bool:
+        """Returns whether a hook or a command is the caller."""
+        with follower.signal.guard:
+            return follower.task == self._agent.io.me() or follower.keeper.runner.is_running
 
-    def _following(self, newest: int = 0) -> Follower:
+    def _following(self) -> Follower:
         """Returns the follower of this process. A forked child starts its own at the first use."""
         if self._process != os.getpid():
             with _starting:
                 if self._process != os.getpid():
-                    self._start_follower(newest)
+                    self._start_follower()
         return self._follower
 
-    def _start_follower(self, newest: int) -> None:
+    def _start_follower(self) -> None:
         if self._closed:
             raise Error("closed", "this replicated object was closed")
         io = self._agent.io
         self._slots = io.Slots(MAX_CALLS)
         self._follower: Follower = Follower(self._agent, self._remote, self.machine, self._listener, self.stale)
-        self._follower.audit.last_replayed = newest
         self._closer = when_dropped(self.machine.target, io.deferred(self.close))
         self._process = os.getpid()
         self._follower.start()
 
-    async def _commit(self, follower: Follower, sender: str, command: bytes) -> Done:
-        machine = self.machine
-        result: tuple[int, Done] | None = None
+    async def _commit(self, follower: Follower, entry: bytes) -> tuple[Result, StateError | None]:
+        """Returns the result of a step, and what is wrong with the state after it."""
+        keeper = follower.keeper
+        answers: list[tuple[Result, StateError | None]] = []
+
+        def is_answered() -> bool:
+            answer = keeper.answer(sender)
+            answers[:] = [answer] if answer else []
+            return bool(answer)
+
         with follower.signal.guard:
-            follower.own[sender] = None
+            sender, signed = keeper.sign(entry, may_be_late=entry != LOAD)
         try:
-            at = await self._append(follower, command)
-            number = at["number"]
-
-            def has_outcome() -> bool:
-                has_run = machine.lineage != at["lineage"] or machine.number >= number
-                return has_run and follower.caught_up and follower.is_sure(number)  # a later checkpoint may have another outcome
-
-            def take() -> bool:
-                nonlocal result
-                if not has_outcome():
-                    return False
-                result = follower.own[sender]
-                if result and machine.lineage == at["lineage"]:
-                    follower.offers.note_answer(number)
-                return True
-
+            with follower.signal.guard:
+                with_outcome = keeper.run_early(signed, clock()) if follower.caught_up else signed
+            at = await self._append(follower, with_outcome, signed)
             try:
-                await self._until(has_outcome, late="result_lost")
-                if applied := follower.own[sender]:
-                    await follower.witness.await_seal(applied[1].orphan)
-                await self._until(take, late="result_lost")
+                await self._until(lambda: is_answered() or keeper.lineage != at["lineage"] or keeper.has(at["number"]), late="result_lost")
+                if not answers:  # the stream may have been in an earlier lineage
+                    await self._reach(await self._remote.show(), lambda: is_answered() or True)
             except Error as error:
-                code = "result_lost" if follower.stuck else error.code
-                raise Error(code, f"{error.message}; the command was committed as number {number}") from None
-            if result is None:
-                with contextlib.suppress(Error):
-                    await self._sync(take)  # the stream may have been in an earlier lineage
+                code = "result_lost" if follower.settler.stuck() else error.code
+                raise Error(code, f"{error.message}; the command was committed as number {at['number']}") from None
         finally:
             with follower.signal.guard:
-                del follower.own[sender]
-        if result is None:
-            raise Error("result_lost", f"the command was committed as number {number}, but a checkpoint or a restore has replaced it; do not repeat it unseen")
-        return result[1]
+                keeper.hang_up(sender)
+            if not answers:  # a read may wait for the step
+                follower.signal.wake()
+        if not answers:
+            raise Error("result_lost", f"the command was committed as number {at['number']}, but a checkpoint or a restore has replaced it; do not repeat it unseen")
+        return answers[0]
 
-    async def _seal_if_fragile(self, follower: Follower, name: str, command: bytes) -> None:
-        """Commits a seal at once, because a power cut would take the one that the agent holds."""
-        with contextlib.suppress(Error):  # the command has taken effect
-            with follower.signal.guard:
-                seal = follower.audit.seal() if follower.audit.is_fragile(name, command) else None
-            if seal:
-                await self._remote.append(seal)
-
-    async def _append(self, follower: Follower, command: bytes) -> dict[str, Any]:
+    async def _append(self, follower: Follower, with_outcome: bytes, signed: bytes) -> dict[str, Any]:
+        entry = with_outcome if len(with_outcome) <= follower.settler.entry_bytes else signed
         try:
-            return await self._remote.append(command)
+            return await self._remote.append(entry)
         except Error as error:
-            unstorable = follower.audit.samples.unstorable
+            unstorable = follower.keeper.proposer.unstorable
             if error.code == "checkpoint_needed" and unstorable:
-                raise Error(error.code, f"{error.message}: {unstorable[1]}; a new version with @edgeraft.upgrade can mend it") from error
-            raise
+                raise Error(error.code, f"{error.message}: {unstorable.message}; a new version with @edgeraft.upgrade can mend it") from error
+            if error.code != "too_large" or entry == signed:
+                raise
+        return await self._remote.append(signed)
 
-    async def _sync(self, then: Callable[[], bool]) -> None:
-        """Calls `then` under the guard once every acknowledged command is applied."""
-        await self._until(lambda: True)
-        while not await self._sync_in(self.machine.lineage, then):
-            pass
-
-    async def _sync_in(self, lineage: str, then: Callable[[], bool]) -> bool:
-        """Returns False if the stream leaves this lineage first."""
-        machine = self.machine
+    async def _sync(self, shown: dict[str, Any], then: Callable[[], bool]) -> None:
+        """Calls `then` under the guard once the log records all that the object would show."""
         follower = self._follower
-        now = await self._remote.show()
+        has_additions = False
+
+        def look() -> bool:
+            nonlocal has_additions
+            has_additions = follower.keeper.take_additions()
+            return has_additions or then()
+
+        await self._reach(shown, look)
+        if has_additions:
+            with contextlib.suppress(Error):  # a full cluster can still be read
+                await self._commit(follower, LOAD)
+            await self._reach(await self._remote.show(), then)
+
+    async def _reach(self, shown: dict[str, Any], then: Callable[[], bool]) -> None:
+        """Calls `then` under the guard once the stream has come as far as the agent has shown the object."""
+        follower = self._follower
+        with follower.signal.guard:
+            follower.keeper.readers += 1
+            if follower.keeper.ledger.open:
+                follower.signal.wake()
+        try:
+            while not await self._reach_in(follower.keeper.lineage, shown, then):
+                shown = await self._remote.show()
+        finally:
+            with follower.signal.guard:
+                follower.keeper.readers -= 1
+
+    async def _reach_in(self, lineage: str, shown: dict[str, Any], then: Callable[[], bool]) -> bool:
+        """Returns False if the stream leaves this lineage first."""
+        follower = self._follower
+        keeper = follower.keeper
         reached = False
 
         def look() -> bool:
             nonlocal reached
-            is_current = follower.caught_up and follower.is_sure() and machine.lineage == now["lineage"]
-            reached = is_current and machine.number >= now["number"] and follower.has_compared(now["checkpoint"]) and then()
-            return reached or machine.lineage != lineage
+            is_current = follower.caught_up and keeper.lineage == shown["lineage"] and keeper.compared >= shown["checkpoint"]
+            reached = is_current and keeper.has(shown["number"]) and then()
+            return reached or keeper.lineage != lineage
 
+        follower.note_shown(shown)
         await self._until(look)
         return reached
 
@@ -249,12 +267,9 @@ class Replica:
         follower = self._following()
 
         def look() -> bool:
-            if follower.stuck:
-                raise Error(follower.stuck.code, follower.stuck.message)
+            if stuck := follower.settler.stuck():
+                raise Error(stuck.code, stuck.message)
             return done()
 
-        if await follower.signal.until(look, None if patient else self._agent.timeout):
-            return
-        doubt = follower.audit.doubt
-        cause = f"{doubt.reason}, and the cluster has not answered" if doubt else "see edgeraft status, or whether on_command is slow"
-        raise Error(late, f"the object does not catch up; {cause}")
+        if not await follower.signal.until(look, None if patient else self._agent.timeout):
+            raise Error(late, "the object does not catch up; see edgeraft status, or whether on_command is slow")

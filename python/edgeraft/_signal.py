@@ -13,6 +13,7 @@ class Signal:
         self.ended: Error | None = None
         self._over = io.Event()
         self._moved = io.Event()  # set and replaced after each step
+        self._watchers: dict[Any, Callable[[], bool]] = {}  # the events of `when`, with their conditions
 
     async def until(self, done: Callable[[], bool], patience: float | None) -> bool:
         """Tests a condition under the guard after each step. Returns False after `patience` seconds without one."""
@@ -25,6 +26,20 @@ class Signal:
                 moved = self._moved
             if not await self._io.until(moved, patience):
                 return False
+
+    async def when(self, is_due: Callable[[], bool], seconds: float | None) -> bool:
+        """Is `until` for a condition that is rarely true and changes nothing. The waker tests it, so this task sleeps on."""
+        event = self._io.Event()
+        with self.guard:
+            self._watchers[event] = is_due
+            if self.ended or is_due():
+                event.set()
+        try:
+            await self._io.until(event, seconds)
+        finally:
+            with self.guard:
+                del self._watchers[event]
+        return await self.until(lambda: True, None) and bool(event.is_set())
 
     async def sleep(self, seconds: float) -> None:
         """Sleeps through all steps, but not through the end."""
@@ -41,3 +56,6 @@ class Signal:
         with self.guard:
             self._moved.set()
             self._moved = self._io.Event()
+            for event, is_due in self._watchers.items():
+                if not event.is_set() and (self.ended or is_due()):
+                    event.set()

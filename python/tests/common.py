@@ -9,8 +9,8 @@ import warnings
 from unittest import mock
 
 import edgeraft
-from edgeraft._handover import Handover
 from edgeraft._http import run
+from edgeraft._replica import Replica
 
 logging.getLogger("edgeraft").addHandler(logging.NullHandler())
 
@@ -39,8 +39,8 @@ class ObjectTest(AgentTest):
         self.wait_for_others(120)
 
     def wait_for_others(self, seconds):
-        """Sets the time after which a doubt is an error."""
-        patch = mock.patch("edgeraft._follower.DOUBT_SECONDS", seconds)
+        """Sets the time after which a step that this program cannot settle is an error."""
+        patch = mock.patch("edgeraft._settler.ASK_SECONDS", seconds)
         patch.start()
         self.addCleanup(patch.stop)
 
@@ -60,11 +60,11 @@ class ObjectTest(AgentTest):
         return bank
 
     def await_checkpoint(self):
-        """Returns when the agent has stored the state that it was given last."""
+        """Returns when a checkpoint covers the whole log."""
         deadline = time.monotonic() + 120
         while (shown := self.ask("GET"))["checkpoint"] < shown["number"]:
             self.assertLess(time.monotonic(), deadline, shown)
 
-    def without_hand_over(self):
-        """The agent forgets the states that it is given, as at a power cut."""
-        return mock.patch.multiple(Handover, send=mock.AsyncMock(), finish=mock.Mock())
+    def killed(self):
+        """Programs that end record nothing more, as at a power cut."""
+        return mock.patch.object(Replica, "part")

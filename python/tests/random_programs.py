@@ -1,14 +1,13 @@
-"""Runs seeded random programs through restarts, kills and edits of their code, beside the same object in a plain file.
+"""Runs seeded random programs through restarts, kills, power cuts and edits of their code and settings, beside the same
+object in a plain file.
 
     random_programs.py EDGERAFT FIRST_SEED COUNT
 
-Each run of a program must find the state that the file has. It may instead fail with an error that names a command, but
-only if the agent could not have the state, and then the way out must work.
+Each run of a program must find the state that the file has, and get the results that the file gets.
 """
 import json
 import os
 import random
-import re
 import signal
 import subprocess
 import sys
@@ -19,17 +18,18 @@ from pathlib import Path
 import edgeraft
 
 RUNS = 8  # of each program
+LATE_BYTES = 256 << 10  # above this size, only a program that ends in order has recorded all results
 
 HEAD = '''
-import copy, dataclasses, enum, json, os, pickle, sys, time, uuid
+import copy, dataclasses, enum, json, os, pickle, random, sys, time, uuid
 from collections import Counter, defaultdict, deque
 from datetime import date, timedelta
 from decimal import Decimal
-import edgeraft, edgeraft._follower
+import edgeraft
 from edgeraft._http import run
 
-edgeraft._follower.DOUBT_SECONDS = {patience}
 STEP = {step}
+RATE = int(os.environ["RATE"])
 
 class Mode(enum.Enum):
     ON = 1
@@ -59,22 +59,25 @@ class House:
 
     @edgeraft.command
     def chance(self, n):
-        self.names[str(n)] = uuid.uuid4().hex
+        self.names[str(n)] = f"{{uuid.uuid4()}} {{time.time()}} {{random.random()}}"
+        return self.names[str(n)]
 '''
 # The bodies that an edit may give a command. Some raise, after a change or before.
 BODIES = [
     "self.total += n", "self.total -= scaled(n)", "self.total = self.total * 3 % 1000 + STEP", "self.total += typo",
     "self.total += 1; self.names[str(n)] += 1", "self.names[str(n)] = self.total", "self.names.pop(str(n))",
+    "self.total += RATE", "self.total = hash(str(n)) % 1000", "self.total += int(open('tariff').read())",
 ]
 TYPED_BODIES = [
     "self.typed['set'] ^= {n}", "self.typed['recent'].append((n, Decimal(n) / 4))", "self.typed['beds'][n].append(Job(n))",
     "self.typed['day'] += timedelta(n)", "self.typed['pins'][Mode(1 + n % 2)] += STEP", "self.names[n] = bytes([n])",
+    "self.names[n] = list({str(n), 'a', 'b'})",
 ]
 TYPED = "dict(set=set(), recent=deque(maxlen=3), beds=defaultdict(list), day=date(2026, 1, 1), pins=Counter())"
 MAIN = '''
 def attempt(target, name, args):
     try:
-        getattr(target, name)(*args)
+        return getattr(target, name)(*args)
     except edgeraft.Error as error:
         return error.code
     except Exception as error:
@@ -92,17 +95,13 @@ if os.path.exists("state"):
     with open("state", "rb") as file:
         vars(plain).update(pickle.load(file))
 er = edgeraft.connect(timeout=120)
-try:
-    house = er.replicate("house", House())
-except edgeraft.Error as error:
-    sys.exit(f"refused: {error}")
+house = er.replicate("house", House())
 compare()
 for by_curl, name, *args in json.loads(sys.argv[1]):
     if name == "unmarked":
         assert attempt(house, name, args) == "state_changed"
     elif name == "chance":
-        assert attempt(house, name, args) == "not_deterministic"
-        plain.names[str(args[0])] = house.names[str(args[0])]
+        plain.names[str(args[0])] = house.chance(*args)
     elif by_curl:
         run(er._agent.fetch("POST", "/v1/objects/house/append", None, json.dumps({"call": name, "args": args}).encode()))
         attempt(plain, name, args)
@@ -110,6 +109,8 @@ for by_curl, name, *args in json.loads(sys.argv[1]):
         assert attempt(house, name, args) == attempt(plain, name, args), name
     save()
     compare()
+if sys.argv[3] != "0":  # a power cut takes the agent first
+    os.kill(int(sys.argv[3]), 9)
 os.kill(os.getpid(), int(sys.argv[2]))  # signal 0 lets it end in order
 '''
 
@@ -119,8 +120,8 @@ class Program:
         self.rng = rng
         is_typed = rng.random() < 0.6
         self.bodies = BODIES + TYPED_BODIES * is_typed
-        self.is_large = rng.random() < 0.3
-        self.settings = {"step": 1, "scale": 2, "job_field": "", "attribute": "", "typed": TYPED if is_typed else None, "padding": 70_000 * self.is_large}
+        self.padding = rng.choice([0, 0, 0, 70_000, 250_000, 300_000])
+        self.settings = {"step": 1, "scale": 2, "job_field": "", "attribute": "", "typed": TYPED if is_typed else None, "padding": self.padding}
         self.commands = {f"c{i}": (rng.choice(self.bodies), "") for i in range(3)}
 
     def edit(self):
@@ -139,9 +140,9 @@ class Program:
         else:
             self.settings[kind] = "    litres: int = 5" if kind == "job_field" else "        self.limit = 60"
 
-    def source(self, patience):
-        methods = [f"\n    @edgeraft.command\n    def {name}(self, n{parameter}):\n        {body}\n" for name, (body, parameter) in self.commands.items()]
-        return HEAD.format(patience=patience, **self.settings) + "".join(methods) + MAIN
+    def source(self):
+        methods = [f"\n    @edgeraft.command\n    def {name}(self, n{parameter}):\n        {body}\n        return self.total\n" for name, (body, parameter) in self.commands.items()]
+        return HEAD.format(**self.settings) + "".join(methods) + MAIN
 
     def steps(self):
         names = self.rng.choices([*self.commands] * 6 + ["unmarked", "chance"], k=self.rng.choice([0, 1, 3, 10, 150]))
@@ -170,39 +171,32 @@ class Device:
     def command(self, *args):
         subprocess.run([self.binary, *args], env=self.env, check=True, capture_output=True)
 
-    def run(self, source, steps, end):
-        """Returns the error with which the program did not start, or ""."""
+    def run(self, source, steps, end, rng, *, cuts_power):
+        """Each run has other settings, as on another device."""
+        (self.home / "tariff").write_text(str(rng.randrange(100)))
+        env = {**self.env, "RATE": str(rng.randrange(100)), "PYTHONHASHSEED": str(rng.randrange(1, 100))}
         (self.home / "house.py").write_text(source)
-        ran = subprocess.run([sys.executable, "-B", "house.py", json.dumps(steps), str(int(end))], cwd=self.home, env=self.env,
+        ran = subprocess.run([sys.executable, "-B", "house.py", json.dumps(steps), str(int(end)), str(self.agent.pid * cuts_power)], cwd=self.home, env=env,
                              capture_output=True, text=True, check=False)
-        if ran.returncode == 1 and "refused: " in ran.stderr:
-            return ran.stderr.partition("refused: ")[2]
         assert ran.returncode == -end, f"{source}\n{steps}\n{ran.stderr.replace('x' * 100, '')}"
-        return ""
 
 
 def try_seed(device, seed, seen):
     rng = random.Random(seed)
     program = Program(rng)
-    earlier = ""
-    has_crashed = False
     for _ in range(RUNS):
-        may_fail = program.is_large or has_crashed
-        source = program.source(patience=0.3 if may_fail else 120)
-        steps = program.steps()
-        end = rng.choice([0, signal.SIGTERM, signal.SIGKILL])
-        refusal = device.run(source, steps, end)
-        if refusal:
-            assert may_fail and re.search(r"command \d+, c\d.*Start the program once with the code", refusal), refusal
-            assert not device.run(earlier, [], 0) and not device.run(source, steps, end), "the way out fails"
-        seen["refused" if refusal else "equal"] += 1
-        earlier = source
-        has_crashed = rng.random() < 0.15 or (has_crashed and not steps)
-        if has_crashed:
+        end = rng.choice([0, signal.SIGTERM, signal.SIGKILL]) if program.padding < LATE_BYTES else 0
+        cuts_power = end == signal.SIGKILL and rng.random() < 0.7
+        device.run(program.source(), program.steps(), end, rng, cuts_power=cuts_power)
+        seen["equal"] += 1
+        if cuts_power:
+            seen["power cuts"] += 1
             device.kill()
             device.start()
         for _ in range(rng.randrange(3)):
             program.edit()
+    shown = edgeraft.connect(device.env["EDGERAFT_SOCKET"], 120).status()["objects"][0]
+    assert not shown.keys() & {"unsure", "stopped", "differing"}, shown
     device.command("objects", "delete", "--yes", "house")
     (device.home / "state").unlink(missing_ok=True)
 

@@ -62,7 +62,7 @@ class TestObjects(ObjectTest):
     def test_results_exceptions_and_hook(self):
         seen = queue.Queue()
         bank = self.replicate(Bank())
-        with self.without_hand_over():
+        with self.killed():
             self.assertEqual(bank.deposit("ann", 5), 5)
             other = self.replicate(Bank(), on_command=seen.put)
         with self.assertRaises(KeyError):
@@ -174,7 +174,7 @@ class TestObjects(ObjectTest):
                 self.times.append(edgeraft.time_ms())
 
         seen = queue.Queue()
-        with self.without_hand_over():
+        with self.killed():
             log = self.replicate(Log(), on_command=seen.put)
             log.stamp()
             self.assertEqual(self.replicate(Log()).times, log.times)
@@ -182,12 +182,13 @@ class TestObjects(ObjectTest):
         self.assertRaises(RuntimeError, edgeraft.time_ms)
 
     def test_a_hook_hears_of_a_gap(self):
-        with self.replicate(Bank()) as bank:
+        heard = []
+        self.replicate(Bank()).__exit__()
+        with self.replicate(Bank(), on_gap=heard.append) as bank:  # the first checkpoint replaces no command
             bank.deposit("ann", 5)
         self.await_checkpoint()
-        heard = []
         self.replicate(Bank(), on_command=heard.append, on_gap=heard.append)
-        self.assertEqual(heard, [2])
+        self.assertEqual(heard, [self.ask("GET")["number"]])
         with self.assertLogs("edgeraft", "WARNING"):
             self.replicate(Bank(), on_command=heard.append)
 

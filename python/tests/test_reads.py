@@ -7,7 +7,7 @@ from unittest import mock
 import edgeraft
 from common import ObjectTest
 from edgeraft._machine import Machine
-from test_edits import LARGE, WITH_FEE, EditTest
+from test_edits import LARGE, EditTest
 
 computed = []
 
@@ -89,7 +89,7 @@ class Shop:
 class TestCaches(ObjectTest):
     def shops(self):
         for padding in 0, LARGE:
-            with mock.patch("edgeraft._samples.SAMPLE_SHARE", 10**9), self.replicate(Shop(padding)) as shop:
+            with mock.patch("edgeraft._sample.SAMPLE_SHARE", 10**9), self.replicate(Shop(padding)) as shop:
                 yield shop
                 items = shop.items
             self.assertEqual(self.replicate(Shop(padding)).items, items)
@@ -205,13 +205,9 @@ class TestHazards(EditTest):
         return Machine(self.bank(("return net(amount)", body), ("FEE = 0", "FEE = 0\n" + prelude)), ()).hazards[name]
 
     def test_what_a_command_fills_is_no_cache(self):
-        self.wait_for_others(0)
         for fill in "self._cache[amount] = net(amount)", "dict.__setitem__(self._cache, amount, net(amount))":
-            edits = ("self.balance += self.credit(amount)", fill), ("self", "this")
-            with self.start(*edits, padding=LARGE) as bank:
-                bank.deposit(5)
-            self.fails("code_changed", self.start, WITH_FEE, *edits, padding=LARGE)
-            self.delete()
+            self.assertFalse(Machine(self.bank(("self.balance += self.credit(amount)", fill), ("self", "this")), ()).is_cache("_cache"), fill)
+        self.assertTrue(Machine(self.bank(), ()).is_cache("_cache"))
 
     def test_a_long_chain_of_conditions(self):
         chain = "if amount < 0: pass\n" + "        elif amount < 0: pass\n" * 300
@@ -229,32 +225,3 @@ class TestHazards(EditTest):
             "found = {}; found[1] = self.balance": set(),
         }.items():
             self.assertEqual(self.hazards("credit", body).writes, writes, body)
-
-    def test_which_commands_are_fragile(self):
-        state = {"tags": {"a"}, "jobs": []}
-        for body, prelude in [
-            ("return open('fee').read()", ""),
-            ("return args.fee", "import argparse; args = argparse.Namespace(fee=1)"),
-            ("return CONFIG['fee']", "CONFIG = {}\ndef load(): CONFIG.update(fee=1)"),
-            ("return net(amount)", "def load():\n global FEE; FEE = 0"),
-            ("return fee()", "fee = (lambda n: lambda: n)(1)"),
-            ("return shelve.DbfilenameShelf('fees')", "import shelve"),
-            ("return net(amount)", "if time.time() < 0: FEE = 1"),
-            ("return net(amount)", "from string import *"),
-            ("return f'{self.tags}'", ""),
-            ("import conf; return conf.FEE", ""),
-            ("return datetime.datetime.fromtimestamp(0)", ""),
-            ("return [tag for tag in self.tags]", ""),
-            ("return max(self.tags, key=len)", ""),
-            ("return ','.join(set(amount))", ""),
-            ("return list(amount.keys() - self.done.keys())", ""),
-        ]:
-            self.assertTrue(self.hazards("deposit", body, prelude).is_fragile(state, b""), body)
-        for body, prelude in [
-            ("return net(amount)", ""),
-            ("return math.ceil(RATES['a'] * Decimal(amount))", "import math\nfrom decimal import Decimal\nRATES = {'a': Decimal(2)}"),
-            ("return [tag for tag in sorted(self.tags)]", ""),
-            ("return [job for job in self.jobs if job in self.tags]", ""),
-            ("id = amount; log.info(id); return edgeraft.time_ms()", "log = logging.getLogger()"),
-        ]:
-            self.assertFalse(self.hazards("deposit", body, prelude).is_fragile(state, b'["set","a"]'), body)

@@ -1,0 +1,38 @@
+"""Judges a stored checkpoint. No I/O happens here.
+
+Nearly every checkpoint is a copy of the ledger's bytes. But an earlier module stores what its own runs have made, and a
+program stores a checkpoint in place of an outcome that has no room. Starting programs begin with such a checkpoint, so the
+running ones must take it too, or replace it. If it contradicts what they have shown, that is a finding.
+"""
+from __future__ import annotations
+
+from enum import Enum
+
+from ._ledger import Ledger, State
+from ._machine import Machine
+from ._review import rerun
+from ._seals import is_from_earlier_module
+
+
+class Verdict(Enum):
+    AGREES = "the ledger has these bytes there"
+    REPLACE = "outcomes have counted before it came, so a later checkpoint keeps them"
+    COVER = "it settles open steps"
+    RELOAD = "the ledger begins anew with it"
+
+
+def judge(ledger: Ledger, number: int, checksum: str, *, may_replace: bool) -> Verdict:
+    """A program replaces no two checkpoints in a row, or two programs could do so forever."""
+    if ledger.sum_at(number) == checksum:
+        return Verdict.AGREES
+    if number > ledger.settled:
+        return Verdict.COVER
+    steps = ledger.steps(ledger.checkpoint, ledger.settled)
+    is_theirs = any(map(is_from_earlier_module, steps)) and not any(step.settles for step in steps)  # the caller's code decides
+    return Verdict.REPLACE if steps and may_replace and not is_theirs else Verdict.RELOAD
+
+
+def contradicts(machine: Machine, ledger: Ledger, shown: tuple[int, State], stored: tuple[int, State]) -> bool:
+    """Compares two states, each with its number. It brings the earlier one up to the later. Caches do not count."""
+    (start, earlier), (end, later) = sorted([shown, stored], key=lambda each: each[0])
+    return rerun(machine, earlier, ledger.steps(start, end), later) is None

@@ -1,0 +1,312 @@
+"""Keeps one program's view of an object: lines of the stream and calls go in, and results and proposals come out.
+
+No I/O happens here, and the time is passed in.
+"""
+from __future__ import annotations
+
+import itertools
+import json
+import logging
+import os
+import random
+from typing import Any
+
+from . import _disputes, _seals, _turns
+from ._checkpoints import Checkpoint
+from ._commands import NeedsTime
+from ._disputes import Verdict
+from ._entries import NO_TIME, PART, REQUEST, SEAL, Settles, Step, inline, with_fields
+from ._item import StateError
+from ._ledger import Batch, Ledger, State
+from ._machine import Lacking, Machine
+from ._meaning import SMALL_BYTES
+from ._notices import Notices
+from ._proposer import Proposal, Proposer
+from ._reads import Look
+from ._results import Result, detached
+from ._review import Review
+from ._runner import Runner
+from ._text import Text
+
+LATE_BYTES = 256 << 10  # above this size, a call that meets no other program returns before its outcome
+LATE_SECONDS = 1  # after which that outcome follows
+CALM_SECONDS = 2  # after a lost race, calls are committed before they run
+DISPUTE = ("programs have had different outcomes of the same commands, and callers may have seen one that no longer counts. Until all "
+           "programs have the module of release 0.6 or later, they need the same code, and commands that do the same each time")
+
+log = logging.getLogger("edgeraft")
+
+
+class Keeper:
+    def __init__(self, machine: Machine, accepted: int) -> None:
+        self._machine = machine
+        self._accepted = accepted
+        self._program = os.urandom(5).hex()
+        self._senders = itertools.count(1)
+        self.notices = Notices()
+        self.runner = Runner(machine, self.notices)
+        self._answers: dict[str, Result | None] = {}  # for the callers that wait, by sender
+        self.readers = 0  # that wait for the state; a hook counts as one
+        self.is_replay = True
+        self.is_ending = False  # no further call may return before its outcome
+        self.has_called = False
+        self.early = ""  # the sender of a call that has run, and is not in the stream yet
+        self.ahead_at = 0.0  # when the object last ran steps before they counted
+        self._timed: set[str] = set()  # the commands that use time_ms
+        self._calm_at = 0.0  # from when calls may run early again
+        self._late_at = 0.0  # when the outcome of the calls that have returned is due
+        self._moved_at = 0.0
+        self._delay = random.uniform(0, _turns.HELP_SECONDS)
+        self._may_replace = True
+        self.lineage = ""
+        self._restore("", 0, State(Text.of(b""), 0))
+
+    def _restore(self, lineage: str, number: int, state: State) -> None:
+        """Begins anew with a checkpoint."""
+        self._machine.need(state.version)
+        self.runner.discard()
+        self.runner.forget()
+        self.runner.ran = self.runner.ran if lineage == self.lineage else 0
+        self.lineage = lineage
+        self.ledger = Ledger(number, state)
+        self.proposer = Proposer(self._machine, self.runner, self.ledger, self.notices, self._program, self._accepted)
+        self.compared = number  # that of the newest checkpoint that was judged
+        self.is_requested = False  # the newest line asks for a checkpoint
+        self._may_have_additions = True
+        self._guessed = 0
+        self._due: list[int] = []  # the numbers at which checkpoints have fallen due
+
+    def take_checkpoint(self, lineage: str, number: int, state: State, now: float) -> tuple[Verdict, Review | None]:
+        """Takes a stored checkpoint, after all lines that were committed before it was stored. Returns the steps that it
+        settles, if any. Call `settle` then."""
+        ledger = self.ledger
+        if lineage != self.lineage or number > ledger.number:
+            self.is_replay = True
+            self._restore(lineage, number, state)
+            return Verdict.RELOAD, None
+        if number <= self.compared:
+            return Verdict.AGREES, None
+        self.compared = number
+        verdict = _disputes.judge(ledger, number, state.text.sum, may_replace=self._may_replace)
+        self._may_replace = verdict is Verdict.AGREES
+        shown = self._shown() if verdict is not Verdict.AGREES else None
+        if shown and _disputes.contradicts(self._machine, ledger, shown, (number, state)):
+            self.notices.report(DISPUTE)
+        review = self._follow(ledger.cover(number, state.text), now) if verdict is Verdict.COVER else None
+        if verdict is Verdict.RELOAD:
+            self._restore(lineage, number, state)
+        elif verdict is Verdict.REPLACE:
+            self._due.append(number + 1)
+        else:
+            ledger.note_checkpoint(number)
+        return verdict, review
+
+    def take(self, event: dict[str, Any], data: bytes, now: float) -> None:
+        """Takes a command or a version. Call `settle` then, until that returns None."""
+        ledger = self.ledger
+        was_idle = not ledger.open
+        step = ledger.take(event["number"], event.get("time_ms", 0), event.get("version", 0), data)
+        self.is_requested = data == REQUEST
+        if event.get("due") or self.is_requested:
+            self._due.append(ledger.number)
+        if was_idle or data.startswith(PART):
+            self.note_life(now)
+        if step:
+            step.is_replay = self.is_replay
+            step.arrived = now
+        if step and self.early == step.sender:
+            self.early = ""
+        elif step and self.early:
+            self._calm_at = now + CALM_SECONDS
+        if step and not (step.name or step.switches_to or step.settles):
+            log.warning("command %d is no call of a method, and changes nothing", step.number)
+        if data.startswith(SEAL) or (step and _seals.is_from_earlier_module(step)):
+            self._take_claim(data)
+
+    def note_life(self, now: float) -> None:
+        """Gives the sender of the oldest open step its whole time again."""
+        self._moved_at = now
+
+    def settle(self, now: float) -> Review | None:
+        """Applies the next outcome that counts, and answers its callers."""
+        if batch := self.ledger.settle():
+            return self._follow(batch, now)
+        if self.ledger.version > self._machine.newest and not any(step.program == self._program for step in self.ledger.open):
+            self._machine.need(self.ledger.version)  # a program that must stop settles its own steps first
+        self._run_late(now)
+        return None
+
+    def due_checkpoint(self) -> Checkpoint | None:
+        """Returns it once. All programs choose the same number."""
+        ledger = self.ledger
+        reached = [number for number in self._due if number <= ledger.settled]
+        if not reached:
+            return None
+        self._due = [number for number in self._due if number > ledger.settled]
+        self.runner.sample.undo_stray_change(thorough=True)
+        return Checkpoint(self.lineage, max(ledger.last_step, *reached), ledger.state.text)
+
+    def sign(self, entry: bytes, *, may_be_late: bool) -> tuple[str, bytes]:
+        """Makes an entry a step of this program, whose caller waits until `hang_up`. Returns its sender too."""
+        sender = f"{self._program}.{next(self._senders):x}"
+        self._answers[sender] = None
+        self.has_called = True
+        is_late = may_be_late and not self.is_ending and self.ledger.state.text.size > LATE_BYTES
+        return sender, with_fields(entry, {"id": sender, "settles": Settles.SENDER_LATER if is_late else Settles.SENDER})
+
+    def run_early(self, entry: bytes, now: float) -> bytes:
+        """Runs a signed call before its commit if it is likely to meet nobody. Returns the entry with its outcome then."""
+        ledger = self.ledger
+        runner = self.runner
+        step = Step(0, NO_TIME, ledger.version, entry)
+        is_alone = len(self._answers) == 1 and not ledger.open and now >= self._calm_at
+        if not is_alone or step.settles is not Settles.SENDER or step.name in self._timed or ledger.version != self._machine.newest:
+            return entry
+        runner.sample.undo_stray_change(thorough=True)
+        runner.align(ledger.state)
+        data = ledger.state.text.data
+        attributes = list(self._machine.state(self._machine.target))
+        claim = _seals.claim_field(self._machine, ledger.number, data, attributes) if len(data) <= SMALL_BYTES and runner.sample.data == data else {}
+        self.early = step.sender
+        self.ahead_at = now
+        try:
+            runner.run(step)
+            return with_fields(entry, {**claim, **inline(runner.conclude(ledger.state.text, [step])[0])})
+        except NeedsTime:
+            self._timed.add(step.name)
+        except (StateError, Lacking):
+            pass  # it is met again after the commit
+        finally:
+            runner.discard()
+        return entry
+
+    def answer(self, sender: str) -> tuple[Result, StateError | None] | None:
+        """Returns the result of a step once its caller may have it, and what is wrong with the state."""
+        runner = self.runner
+        result = self._answers[sender]
+        problem = None
+        if result is None and runner.shown is not None:
+            result = next((runner.ahead[step] for step in reversed(runner.ahead) if step.sender == sender), None)
+            result = result and result._replace(value=detached(result.value))  # the outcome has yet to record it
+            problem = self.proposer.unstorable
+        if result is None:
+            return None
+        stray = runner.sample.take_stray()
+        return result, problem or (StateError("state_changed", stray) if stray else None)
+
+    def hang_up(self, sender: str) -> None:
+        """Takes note that a caller waits no longer. If its step arrives all the same, this program settles it."""
+        del self._answers[sender]
+        if self.early == sender:
+            self.runner.forget(sender)
+            self.early = ""
+
+    def to_settle(self, now: float) -> list[Step]:
+        """Returns the steps for which this program is to offer outcomes now."""
+        steps = self.ledger.open
+        if not steps or not self.ledger.is_at_rest():
+            return []
+        has_run_all = len(self.runner.ahead) == len(steps)
+        if self.proposer.unstorable:
+            return [] if has_run_all else list(steps)
+        if self.runner.shown is not None and has_run_all and now < self._late_at and not self.is_ending:
+            return []
+        turn = _turns.Turn(self._program, now, self._moved_at, self.ledger.state.text.size, self.readers > 0, self._guessed, self._delay)
+        return _turns.to_settle(steps, turn)
+
+    def propose(self, chosen: list[Step], now: float, *, has_asked: bool) -> Proposal | None:
+        """Takes the result of `to_settle`. Raises Obstacle."""
+        self._guessed = max([self._guessed, *(step.number for step in chosen if step.program == self._program)])
+        self.ahead_at = now
+        return self.proposer.propose(chosen, has_asked=has_asked)
+
+    def owes_outcome(self) -> bool:
+        """Returns whether a call of this program may have returned, and is still open."""
+        return any(map(self._is_late, self.ledger.open[:1]))
+
+    def has(self, number: int) -> bool:
+        """Returns whether `look` shows all steps up to a number."""
+        ledger = self.ledger
+        if self.runner.shown is None:
+            return ledger.settled >= number
+        waiting = ledger.open[len(self.runner.ahead):]
+        return (waiting[0].number - 1 if waiting else ledger.number) >= number
+
+    def look(self, name: str, look: Look, *, stale: bool) -> Any:
+        """Reads the settled state. A stale read also shows the open steps whose senders have not waited for an outcome."""
+        runner = self.runner
+        if runner.shown is None and not (stale and runner.ahead):
+            runner.align(self.ledger.state)
+        if runner.shown is None and stale:
+            waiting = self.ledger.open[len(runner.ahead):]
+            runner.run_all(list(itertools.takewhile(lambda step: step.settles is not Settles.SENDER, waiting)))
+        return runner.reads.run(name, look)
+
+    def hides_a_run(self) -> bool:
+        """Returns whether a stale read would miss a step that has run, and may have woken the reader."""
+        return bool(self.early) or (not self.runner.ahead and self.runner.ran > self.ledger.settled)
+
+    def load(self) -> None:
+        """Gives the object the settled state, unless it is ahead."""
+        if not self.runner.ahead:
+            self.runner.align(self.ledger.state)
+
+    def take_additions(self) -> bool:
+        """Returns once whether this program's code adds to the state, so that a step must record that before a read shows it."""
+        if not self._may_have_additions or self.runner.ahead:
+            return False
+        self._may_have_additions = False
+        self.load()
+        mine = self.runner.sample.data
+        settled = self.ledger.state.text.data
+        return mine is not None and mine != settled and json.loads(mine) != json.loads(settled)
+
+    def _follow(self, batch: Batch, now: float) -> Review:
+        self._machine.need(batch.after.version)
+        self.proposer.unstorable = None
+        self.note_life(now)
+        review = Review(self._machine, batch, self.runner.follow(batch, runs=not self.is_replay))
+        for place, step in enumerate(batch.steps):
+            if step.sender in self._answers and self._answers[step.sender] is None:
+                self._answers[step.sender] = review.result(place)
+        return review
+
+    def _is_late(self, step: Step) -> bool:
+        return step.program == self._program and step.settles is Settles.SENDER_LATER
+
+    def _run_late(self, now: float) -> None:
+        """Runs the calls on a large state and lets them return, if no other step is open."""
+        runner = self.runner
+        ledger = self.ledger
+        if len(ledger.open) == len(runner.ahead) or self.is_ending or self.is_replay or not self.owes_outcome():
+            return
+        may_begin = not runner.ahead and ledger.open[0].number > self._guessed
+        may_go_on = runner.shown is not None and not self.proposer.unstorable
+        waiting = ledger.open[len(runner.ahead):]
+        if not ((may_begin or may_go_on) and all(map(self._is_late, waiting))):
+            return
+        runner.sample.undo_stray_change(thorough=may_begin)
+        if may_begin:
+            runner.align(ledger.state)
+            self._late_at = now + LATE_SECONDS
+        runner.run_all(waiting)
+        runner.shown = self._machine.target if runner.ahead else None
+
+    def _take_claim(self, entry: bytes) -> None:
+        ledger = self.ledger
+        claim = _seals.parse_claim(entry)
+        if claim is None or claim.number >= ledger.number:
+            return
+        text = ledger.state.text
+        is_present = ledger.checkpoint < ledger.last_step <= claim.number
+        if claim.number > ledger.settled:
+            self.proposer.note_claim(claim)
+        elif is_present and not self.is_replay and _seals.agrees(self._machine, claim, text.data, b"") is False:
+            self.notices.doubt("dispute", DISPUTE)
+
+    def _shown(self) -> tuple[int, State] | None:
+        """Returns the newest state that callers may have seen, with its number, unless the last checkpoint has it."""
+        ledger = self.ledger
+        if self.runner.shown is not None and (data := self.runner.sample.try_encode()):
+            return next(reversed(self.runner.ahead)).number, State(Text.of(data), ledger.state.version)
+        return (ledger.settled, ledger.state) if ledger.last_step > ledger.checkpoint else None

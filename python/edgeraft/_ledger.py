@@ -1,0 +1,156 @@
+"""The rule of a replicated object: its state is a byte string, and only an outcome in the log changes it.
+
+A step is open until an outcome settles it. An outcome counts if it begins with the oldest open step, and was made from the
+present state. Of several, the earliest in the log counts. So every program that reads the log reaches the same bytes,
+whatever its code is. No I/O happens here, and no method of the program runs.
+"""
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from ._entries import (
+    OUTCOMES,
+    Outcome,
+    Part,
+    Step,
+    is_step,
+    parse_outcomes,
+    parse_part,
+    steps_sum,
+    unpack,
+)
+from ._text import Text
+
+MAX_STATE_BYTES = 4 << 20  # object.MaxCheckpointBytes
+
+
+class State(NamedTuple):
+    text: Text
+    version: int  # in force; 0 before the first step, where each program has the state of its own __init__
+
+
+class Batch(NamedTuple):
+    """The steps that one outcome has settled."""
+
+    steps: list[Step]
+    before: State
+    after: State
+    results: list[str]
+
+
+class Ledger:
+    """It begins with a checkpoint. The agent limits the steps after one."""
+
+    def __init__(self, number: int, state: State) -> None:
+        self.number = number  # of the newest line
+        self.state = state
+        self.version = state.version  # that the open steps lead to
+        self.open: list[Step] = []
+        self.last_step = number  # the number of the newest settled step, or of the checkpoint
+        self.checkpoint = number  # the number of the newest checkpoint that is known to agree with this ledger
+        self._first_sum = self.state.text.sum  # there
+        self._past: list[tuple[list[Step], str]] = []  # the batches since, with the checksum after each
+
+    @property
+    def settled(self) -> int:
+        """The number up to which `state` covers the log. A checkpoint there covers no open step."""
+        return self.open[0].number - 1 if self.open else self.number
+
+    def take(self, number: int, time_ms: int, version: int, data: bytes) -> Step | None:
+        """Takes the next line, and returns it if it is a step. Call `settle` then, until that returns None."""
+        self.number = number
+        if version > self.version:
+            self.open.append(Step(number, time_ms, self.version, b"", switches_to=version))
+            self.version = version
+            return self.open[-1]
+        if not version and is_step(data):
+            self.open.append(Step(number, time_ms, self.version, data))
+            return self.open[-1]
+        if data.startswith(OUTCOMES):
+            self._offer(parse_outcomes(data), number)
+        elif part := parse_part(data):
+            self._collect(part)
+        return None
+
+    def settle(self) -> Batch | None:
+        """Applies the next outcome that counts."""
+        outcomes = self.open[0].outcomes if self.open else []
+        while outcomes:
+            outcome = outcomes.pop(0)
+            if after := _applied(outcome, self.state.text):
+                outcomes.clear()
+                return self._advance(after, outcome.results)
+        return None
+
+    def is_at_rest(self) -> bool:
+        """Returns whether `settle` has nothing to judge."""
+        return not (self.open and self.open[0].outcomes)
+
+    def cover(self, number: int, text: Text) -> Batch:
+        """Settles the open steps up to a number by a checkpoint, which has no results."""
+        return self._advance(text, ["" for step in self.open if step.number <= number])
+
+    def sum_at(self, number: int) -> str | None:
+        """Returns the checksum of the state after a number, unless no outcome has ended there."""
+        if not self.checkpoint <= number <= self.settled:
+            return None
+        for steps, checksum in reversed(self._past):
+            if steps[0].number <= number:
+                return checksum if steps[-1].number <= number else None
+        return self._first_sum
+
+    def steps(self, after: int, up_to: int) -> list[Step]:
+        """Returns settled and open steps, as far as they follow `checkpoint`."""
+        known = [*(step for steps, _ in self._past for step in steps), *self.open]
+        return [step for step in known if after < step.number <= up_to]
+
+    def note_checkpoint(self, number: int) -> None:
+        """Forgets what lies before a checkpoint that has the checksum of `sum_at`."""
+        checksum = self.sum_at(number)
+        assert checksum
+        self._past = [batch for batch in self._past if batch[0][0].number > number]
+        self._first_sum = checksum
+        self.checkpoint = number
+
+    def _offer(self, outcomes: list[Outcome], up_to: int) -> None:
+        """Keeps the outcomes whose steps are all open. That is so in every program for which they can still count."""
+        places = {step.number: place for place, step in enumerate(self.open) if step.number <= up_to}
+        for outcome in outcomes:
+            place = places.get(outcome.first, len(places))
+            end = place + len(outcome.results)
+            steps = self.open[place:end]
+            if end <= len(places) and steps_sum(steps) == outcome.steps:
+                steps[0].outcomes.append(outcome)
+                for step in steps:
+                    step.is_offered = True
+
+    def _collect(self, part: Part) -> None:
+        last = next((step for step in reversed(self.open) if step.number == part.last), None)
+        if last is None:
+            return
+        pieces = last.parts.setdefault(part.name, {})
+        pieces.setdefault(part.place, part.data)
+        if len(pieces) == part.total:
+            del last.parts[part.name]
+            self._offer(parse_outcomes(unpack(pieces[place] for place in sorted(pieces))), part.last)
+
+    def _advance(self, text: Text, results: list[str]) -> Batch:
+        steps = self.open[:len(results)]
+        del self.open[:len(results)]
+        before = self.state
+        self.state = State(text, steps[-1].switches_to or steps[-1].version)
+        self.last_step = steps[-1].number
+        self._past.append((steps, text.sum))
+        return Batch(steps, before, self.state, results)
+
+
+def _applied(outcome: Outcome, text: Text) -> Text | None:
+    """Returns the state after an outcome, or None if that does not count."""
+    if outcome.before != text.sum:
+        return None
+    if any(sum(piece) > text.size for piece in outcome.change if not isinstance(piece, str)):
+        return None
+    if not 0 < sum(len(piece) if isinstance(piece, str) else piece[1] for piece in outcome.change) <= MAX_STATE_BYTES:
+        return None
+    after = text.patched(outcome.change)
+    return after if after.sum == outcome.after else None

@@ -1,0 +1,68 @@
+"""The result of a step, and the form in which an outcome records it."""
+from __future__ import annotations
+
+import copy
+import json
+import sys
+from collections.abc import ItemsView, Iterator, KeysView, ValuesView
+from typing import Any, NamedTuple
+
+from . import _json
+from ._codec import Codec
+
+MAX_RESULT_BYTES = 1024
+
+
+class Result(NamedTuple):
+    value: Any
+    error: BaseException | None = None
+
+
+def detached(value: Any) -> Any:
+    """Returns a value that shares nothing with the state, which changes while the caller uses it."""
+    return copy.deepcopy(list(value) if isinstance(value, (Iterator, KeysView, ValuesView, ItemsView)) else value)
+
+
+def record(codec: Codec, result: Result) -> str:
+    """Returns "" for a result that is too long, or has a type that cannot be stored."""
+    try:
+        node = codec.typed(_parts_of(result.error) if result.error else result.value)
+        text = _json.dump({"raised": node} if result.error else [node]).decode()
+    except (TypeError, RecursionError):
+        return ""
+    return text if len(text) <= MAX_RESULT_BYTES else ""
+
+
+def recall(codec: Codec, text: str) -> Result | None:
+    """Undoes `record`. Returns None if this program lacks a class. Nothing is imported."""
+    try:
+        node = json.loads(text)
+        if isinstance(node, list):
+            return Result(codec.untyped(node[0]))
+        return Result(None, _error_of(*codec.untyped(node["raised"])))
+    except (TypeError, ValueError, LookupError, RecursionError):
+        return None
+
+
+def _parts_of(error: BaseException) -> list[Any]:
+    kind = type(error)
+    arguments = _builtin_base(kind).__reduce__(error)[1]  # has the file name of an OSError, which `args` lacks
+    return [kind.__module__, kind.__qualname__, list(arguments), vars(error)]
+
+
+def _error_of(module: str, name: str, arguments: list[Any], attributes: dict[str, Any]) -> BaseException:
+    """Leaves out the __init__ of the program's class, whose parameters may be any."""
+    kind: Any = sys.modules[module]
+    for part in name.split("."):
+        kind = vars(kind)[part]
+    if not issubclass(kind, BaseException):
+        raise TypeError(f"{name} is no exception")
+    base = _builtin_base(kind)
+    error: BaseException = base.__new__(kind, *arguments)
+    base.__init__(error, *arguments)
+    vars(error).update(attributes)
+    return error
+
+
+def _builtin_base(kind: type) -> Any:
+    return next(base for base in kind.__mro__ if base.__module__ == "builtins")

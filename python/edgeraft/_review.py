@@ -1,0 +1,50 @@
+"""The results that callers and hooks get of settled steps. No I/O happens here."""
+from __future__ import annotations
+
+import contextlib
+from functools import cached_property
+
+from ._entries import Step
+from ._item import Error
+from ._ledger import Batch, State
+from ._machine import Lacking, Machine
+from ._meaning import differing, meaning
+from ._results import Result, recall, record
+
+
+class Review:
+    """The log has each short result. Any other comes from a run of this program, and only if that has led to the same state."""
+
+    def __init__(self, machine: Machine, batch: Batch, own: list[Result] | None) -> None:
+        self._machine = machine
+        self._batch = batch
+        self.steps = batch.steps
+        self._own = own
+
+    def result(self, place: int) -> Result:
+        """Prefers the objects of an own run, because an exception has its traceback there."""
+        recorded = self._batch.results[place]
+        result = self._agreeing(self._own, place) or recall(self._machine.codec, recorded) or self._agreeing(self._confirmed, place)
+        number = self.steps[place].number
+        return result or Result(None, Error("result_lost", f"command {number} took effect, but another program has run it, and this one cannot get its result"))
+
+    def _agreeing(self, results: list[Result] | None, place: int) -> Result | None:
+        recorded = self._batch.results[place]
+        if results is None or (recorded and recorded != record(self._machine.codec, results[place])):
+            return None
+        return results[place]
+
+    @cached_property
+    def _confirmed(self) -> list[Result] | None:
+        return self._own or rerun(self._machine, self._batch.before, self.steps, self._batch.after)
+
+
+def rerun(machine: Machine, before: State, steps: list[Step], after: State) -> list[Result] | None:
+    """Runs steps on a copy. Returns their results if they lead to the state `after`, apart from caches."""
+    with contextlib.suppress(Error, Lacking):
+        twin = machine.copy(before)
+        results = [machine.run(twin, step) for step in steps]
+        mine, theirs = (meaning(machine.codec, machine.state(each)) for each in (twin, machine.copy(after)))
+        if all(map(machine.is_cache, differing(mine, theirs))):
+            return results
+    return None

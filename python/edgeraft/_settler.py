@@ -1,0 +1,175 @@
+"""Appends the outcomes that a program offers."""
+from __future__ import annotations
+
+import contextlib
+import os
+
+from . import _seals
+from ._checkpoints import Checkpoint, store
+from ._entries import REQUEST, Step, encode_outcomes
+from ._item import Error
+from ._keeper import Keeper
+from ._lease import clock
+from ._machine import Machine
+from ._meaning import SMALL_BYTES
+from ._proposer import Obstacle, Proposal
+from ._remote import Remote
+from ._signal import Signal
+
+ENTRY_BYTES = 64 << 10  # the default of limits.command_bytes
+MIN_ENTRY_BYTES = 256
+NO_ROOM = {"state_full", "checkpoint_needed", "too_large"}  # for an outcome, where a checkpoint may still fit
+TRY_AGAIN = {"log_full", "disk_full"}
+FIRST_PAUSE = 0.1  # seconds between two tries
+LAST_PAUSE = 10
+TICK_SECONDS = 0.05  # between two looks at the clock while steps are open
+# Another program gets so long to store a checkpoint that covers a step which this one cannot settle.
+ASK_SECONDS = 3
+ASK_BYTES_A_SECOND = 200_000
+
+
+class Settler:
+    """The guard of `signal` protects the keeper and the fields."""
+
+    def __init__(self, remote: Remote, machine: Machine, keeper: Keeper, signal: Signal) -> None:
+        self._remote = remote
+        self._machine = machine
+        self._keeper = keeper
+        self._signal = signal
+        self.is_current = False  # a leader has confirmed the stream, and is still there
+        self.entry_bytes = ENTRY_BYTES  # that the agent takes, as far as is known
+        self._sending: Proposal | None = None
+        self._asked: Step | None = None  # the oldest open step when the others were last asked for their state
+        self._stuck: tuple[Step, Error] | None = None
+
+    def stuck(self) -> Error | None:
+        """Returns why the oldest open step cannot be settled."""
+        return self._stuck[1] if self._stuck and self._is_oldest(self._stuck[0]) else None
+
+    async def run(self) -> None:
+        keeper = self._keeper
+        while True:
+            await self._signal.when(lambda: self.is_current and bool(keeper.ledger.open), None)
+            if not await self._signal.when(lambda: self.is_current and bool(keeper.to_settle(clock())), TICK_SECONDS):
+                continue
+            try:
+                with self._signal.guard:
+                    oldest = keeper.ledger.open[:1]
+                    self._sending = proposal = self._propose()
+                    finding = keeper.notices.take_finding()
+            except Obstacle as obstacle:
+                await self._get_past(oldest[0], obstacle)
+                continue
+            self._signal.wake()
+            while not await self._remote.report_unsure(finding):  # before the outcome that it is about, so that no crash hides it
+                await self._signal.sleep(FIRST_PAUSE)
+            if proposal:
+                await self._send(proposal)
+            self._sending = None
+
+    async def part(self, remote: Remote) -> None:
+        """Records what only this program knows, at its end. It needs no task of the program to be running."""
+        keeper = self._keeper
+        with self._signal.guard:
+            keeper.is_ending = True
+            ledger = keeper.ledger
+            owed = (self._sending or self._propose()) if keeper.owes_outcome() else None
+            last = Checkpoint(keeper.lineage, *(owed.ends[0] if owed else (ledger.settled, ledger.state.text)))
+            is_unstored = keeper.has_called and (owed or ledger.last_step > keeper.compared)
+            keeper.has_called = False
+        if owed:
+            try:
+                await self._append(remote, owed)
+            except Error as error:
+                if error.code not in NO_ROOM:
+                    raise
+                await store(remote, last)
+        if is_unstored:
+            await self._hand_over(remote, last)
+
+    async def _hand_over(self, remote: Remote, last: Checkpoint) -> None:
+        """An earlier module would run this program's commands again. So it gets their state, or else a seal to check."""
+        data = last.text.data
+        if len(data) <= SMALL_BYTES:
+            await remote.hand_over("/checkpoint", {**last.position(), "later": "true"}, data)
+        else:
+            await remote.hand_over("/seal", last.position(), _seals.encode_seal(self._machine, last.number, data))
+
+    def _propose(self) -> Proposal | None:
+        chosen = self._keeper.to_settle(clock())
+        has_asked = self._asked is not None and self._is_oldest(self._asked)
+        return self._keeper.propose(chosen, clock(), has_asked=has_asked) if chosen else None
+
+    def _is_oldest(self, step: Step) -> bool:
+        return self._keeper.ledger.open[:1] == [step]
+
+    def _is_open(self, proposal: Proposal) -> bool:
+        with self._signal.guard:
+            return any(step.number == proposal.last for step in self._keeper.ledger.open)
+
+    async def _send(self, proposal: Proposal) -> None:
+        """Returns when the stream has brought the outcomes, or they are of no use any more."""
+        keeper = self._keeper
+        ledger = keeper.ledger
+        pause = FIRST_PAUSE
+        while keeper.ledger is ledger and self._is_open(proposal):
+            try:
+                number = await self._append(self._remote, proposal)
+            except Error as error:
+                if error.code in NO_ROOM and not await self._make_room(proposal):
+                    return
+                if error.code not in NO_ROOM | TRY_AGAIN and not self._remote.is_transient(error):
+                    raise
+                await self._signal.sleep(pause)
+                pause = min(2 * pause, LAST_PAUSE)
+            else:
+                await self._signal.when(lambda: keeper.ledger is not ledger or ledger.number >= number, None)  # noqa: B023 - it is awaited at once
+                return
+
+    async def _append(self, remote: Remote, proposal: Proposal) -> int:
+        """Returns the number of the last entry."""
+        while True:
+            entries = encode_outcomes(proposal.outcomes, proposal.last, os.urandom(8).hex(), self.entry_bytes)
+            try:
+                return [await remote.append_note(entry) for entry in entries][-1]
+            except Error as error:
+                if error.code != "too_large" or self.entry_bytes <= MIN_ENTRY_BYTES:
+                    raise
+                self.entry_bytes //= 2
+
+    async def _make_room(self, proposal: Proposal) -> bool:
+        """Stores the settled state. If that is stored already, it stores a checkpoint in place of the outcome. Returns
+        False if the outcome is only a guess, which can wait until its step is the oldest."""
+        keeper = self._keeper
+        with self._signal.guard:
+            ledger = keeper.ledger
+            first = proposal.outcomes[0]
+            if ledger.last_step > keeper.compared:
+                checkpoint = Checkpoint(keeper.lineage, ledger.settled, ledger.state.text)
+            elif ledger.open and (first.first, first.before) == (ledger.open[0].number, ledger.state.text.sum):
+                checkpoint = Checkpoint(keeper.lineage, *proposal.ends[0])
+            else:
+                return False
+        if not await store(self._remote, checkpoint):
+            await self._signal.until(lambda: keeper.ledger is not ledger or keeper.compared >= checkpoint.number, ASK_SECONDS)
+        return True
+
+    async def _get_past(self, oldest: Step, obstacle: Obstacle) -> None:
+        """Asks the other programs for their state. If none answers, callers get an error until the step is settled."""
+        if oldest is not self._asked:
+            await self._ask(oldest)
+            return
+        error = self._remote.explain(obstacle, self._keeper.ledger.number)
+        await self._remote.report(error)
+        with self._signal.guard:
+            self._stuck = (oldest, error)
+        self._signal.wake()
+        await self._signal.until(lambda: not self._is_oldest(oldest), None)
+        await self._remote.clear_report()
+
+    async def _ask(self, oldest: Step) -> None:
+        if not self._keeper.is_requested:
+            with contextlib.suppress(Error):  # without room, a program may still settle the step
+                await self._remote.append_note(REQUEST)
+        await self._signal.when(lambda: not self._is_oldest(oldest), ASK_SECONDS + self._keeper.ledger.state.text.size / ASK_BYTES_A_SECOND)
+        self._asked = oldest

@@ -1,0 +1,165 @@
+"""Beside the modules of releases 0.4 and 0.5, which EDGERAFT_TEST_MODULES names, and on the data that they have left."""
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from unittest import mock
+
+import edgeraft
+from edgeraft._http import run
+from own_agent import PATIENCE, BlankAgentTest
+
+SOURCE = '''
+import os, sys, edgeraft
+
+class Till:
+    def __init__(self):
+        self.sums = []
+        self.padding = "x" * int(os.environ["PADDING"])
+        self._cache = {}
+        if os.environ.get("GROWN"):
+            self.limit = 60
+
+    @edgeraft.command
+    def book(self, amount):
+        self.sums.append(amount - int(os.environ["FEE"]))
+        return self.sums[-1]
+
+try:
+    till = edgeraft.connect(timeout=120).replicate("till", Till())
+except edgeraft.Error as error:
+    print(error.code, error.message, flush=True)
+    os._exit(0)
+print("ready", flush=True)
+for line in sys.stdin:
+    print(eval(line), flush=True)
+'''
+FOURTH, FIFTH = os.environ["EDGERAFT_TEST_MODULES"].split()
+PRESENT = str(Path(edgeraft.__file__).resolve().parent.parent)
+LARGE = 100_000
+
+
+class Program:
+    def __init__(self, test, module, padding=0, fee=0, **settings):
+        env = {**os.environ, "PYTHONPATH": module, "EDGERAFT_SOCKET": test.agent.path, "PADDING": str(padding), "FEE": str(fee), **settings}
+        self.process = subprocess.Popen([sys.executable, "-B", test.file], env=env, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                        stderr=subprocess.DEVNULL)
+        test.addCleanup(self.kill)
+        self.start = self.process.stdout.readline().strip()
+
+    def __call__(self, line):
+        assert self.start == "ready", self.start
+        print(line, file=self.process.stdin, flush=True)
+        return eval(self.process.stdout.readline())
+
+    def end(self):
+        self.process.communicate(timeout=PATIENCE)
+
+    def kill(self):
+        with self.process:
+            self.process.kill()
+
+
+class TestEarlierModules(BlankAgentTest):
+    def setUp(self):
+        super().setUp()
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.file = Path(folder.name, "till.py")
+        self.file.write_text(SOURCE)
+
+    def boot(self, binary="EDGERAFT_TEST_BINARY"):
+        self.agent.start(binary)
+        self.agent.init()
+
+    def ask(self, method, action="", body=b""):
+        return run(self.er._agent.fetch(method, "/v1/objects/till" + action, None, body))
+
+    def unsure(self):
+        return "".join(program["reason"] for program in self.ask("GET").get("unsure", []))
+
+    def work_side_by_side(self, modules, padding):
+        programs = [Program(self, module, padding) for module in modules]
+        for program in programs:
+            print("[till.book(1) for _ in range(150)]", file=program.process.stdin, flush=True)
+        for _ in range(20):
+            self.ask("POST", "/append", b'{"call":"book","args":[1]}')
+        self.assertEqual([program.process.stdout.readline().strip() for program in programs], [str([1] * 150)] * len(programs))
+        programs.append(Program(self, PRESENT, padding))
+        self.assertEqual({program("len(till.sums)") for program in programs}, {150 * len(modules) + 20})
+        self.assertEqual((self.ask("GET").get("differing"), self.ask("GET").get("stopped")), (None, None))
+        self.assertNotIn("different outcomes", self.unsure())
+        for program in programs:
+            program.end()
+        self.ask("DELETE")
+
+    def test_all_work_side_by_side(self):
+        self.boot()
+        for padding in 0, LARGE, 3 * LARGE:
+            self.work_side_by_side([PRESENT, FIFTH, FOURTH], padding)
+
+    def test_beside_an_agent_of_the_fourth_release(self):
+        self.boot("EDGERAFT_TEST_OLDER")
+        self.work_side_by_side([PRESENT, FOURTH], 0)
+        present = Program(self, PRESENT)
+        present("till.book(5)")
+        shown = self.ask("GET")
+        run(self.er._agent.call("PUT", "/v1/objects/till/checkpoint", {"lineage": shown["lineage"], "number": shown["number"]}, b'{"sums":[4]}'))
+        self.assertEqual((present("till.sums"), present("till.book(1)")), ([5], 1))
+
+    def test_a_seal_checks_the_commands_of_the_fifth_release(self):
+        self.boot()
+        fifth = Program(self, FIFTH, LARGE)
+        fifth("till.book(5)")
+        fifth.kill()
+        for grown in "", "yes":
+            refusal = Program(self, PRESENT, LARGE, fee=1, GROWN=grown).start
+            self.assertRegex(refusal, r"^state_differs .*command 2, book,")
+        self.assertEqual((Program(self, PRESENT, LARGE, GROWN="yes")("till.sums"), self.unsure()), ([5], ""))
+
+    def test_a_person_accepts_another_outcome(self):
+        self.boot()
+        fifth = Program(self, FIFTH, LARGE)
+        fifth("till.book(5)")
+        fifth.kill()
+        way_out = re.search(r"(EDGERAFT_REPLAY)=(\S+)", Program(self, PRESENT, LARGE, fee=1).start).groups()
+        with mock.patch.dict(os.environ, [way_out]):
+            self.assertEqual(Program(self, PRESENT, LARGE, fee=1)("till.sums"), [4])
+
+    def test_a_running_program_of_the_fifth_release_gives_its_state(self):
+        self.boot()
+        for padding in 0, LARGE:
+            fifth = Program(self, FIFTH, padding)
+            fifth("till.book(5)")
+            present = Program(self, PRESENT, padding, fee=1)
+            self.assertEqual((present("till.sums"), self.unsure()), ([5], ""))
+            fifth.kill()
+            present.kill()
+            self.ask("DELETE")
+
+    def test_commands_without_a_seal_are_a_finding(self):
+        self.boot()
+        fourth = Program(self, FOURTH)
+        fourth("till.book(5)")
+        fourth.end()
+        self.assertEqual(Program(self, PRESENT)("till.sums"), [5])
+        self.assertIn("command 2, book, has an earlier module", self.unsure())
+
+    def test_an_earlier_module_does_not_change_what_a_program_that_has_ended_has_returned(self):
+        self.boot()
+        for module, padding, end in (FOURTH, 0, Program.end), (FIFTH, 0, Program.end), (FIFTH, LARGE, Program.end), (FIFTH, 0, Program.kill):
+            present = Program(self, PRESENT, padding)
+            present("[till.book(5), till.book(6)]")
+            end(present)
+            earlier = Program(self, module, padding, fee=1)
+            if padding or end is Program.kill:
+                self.assertRegex(earlier.start, "^state_differs")
+            else:
+                self.assertEqual(earlier("till.sums"), [5, 6])
+            earlier.kill()
+            present = Program(self, PRESENT, padding, fee=2)
+            self.assertEqual(present("till.sums"), [5, 6])
+            present.kill()
+            self.ask("DELETE")

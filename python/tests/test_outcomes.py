@@ -1,0 +1,288 @@
+"""How outcomes get into the log, and what callers and hooks get of them, against a real agent."""
+import asyncio
+import json
+import os
+import queue
+import subprocess
+import sys
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
+
+import edgeraft
+from edgeraft._agent import Agent
+from edgeraft._http import run
+from test_edits import HUGE, EditTest
+
+runs = []
+
+
+class Refusal(Exception):
+    def __init__(self, name, *, reason):
+        super().__init__(f"{name} may not")
+        self.reason = reason
+
+
+class Notes:
+    def __init__(self, padding=0):
+        self.notes = []
+        self.padding = "x" * padding
+        self.changed = threading.Event()
+
+    @edgeraft.command
+    def add(self, note):
+        runs.append(note)
+        self.notes.append(note)
+        self.changed.set()
+        return len(self.notes)
+
+    @edgeraft.command
+    def draw(self, size):
+        self.notes.append(os.urandom(size).hex())
+        return self.notes[-1]
+
+    @edgeraft.command
+    def answer(self, how):
+        return eval(how)
+
+    @edgeraft.command
+    def stamp(self):
+        try:
+            self.notes.append(edgeraft.time_ms())
+        except BaseException:  # noqa: BLE001 - programs do that
+            self.notes.append("no time")
+
+    def count(self):
+        return len(self.notes)
+
+
+def refuse(name):
+    raise Refusal(name, reason=7)
+
+
+class OutcomeTest(EditTest):
+    def setUp(self):
+        super().setUp()
+        runs.clear()
+
+    def number(self):
+        return self.ask("GET")["number"]
+
+    def by_curl(self, name, *args, **fields):
+        return self.ask("POST", "/append", json.dumps({"call": name, "args": args, **fields}).encode())["number"]
+
+
+class TestOutcomes(OutcomeTest):
+    def test_a_lone_call_is_one_entry_and_runs_once(self):
+        notes = self.replicate(Notes())
+        before = self.number()
+        self.assertEqual(([notes.add(i) for i in range(20)], runs, self.number() - before), ([*range(1, 21)], [*range(20)], 20))
+
+    def test_a_start_runs_no_settled_command(self):
+        with self.killed(), self.replicate(Notes()) as notes:
+            notes.add("a")
+            notes.add("b")
+        heard = []
+        self.assertEqual((self.replicate(Notes(), on_command=heard.append).notes, runs), (["a", "b"], ["a", "b"]))
+        self.assertEqual([(c.args, c.result, c.replay) for c in heard], [(["a"], 1, True), (["b"], 2, True)])
+
+    def test_a_running_program_runs_each_command_and_its_reader_sees_that(self):
+        for is_stale in False, True:
+            with self.replicate(Notes()) as one, self.replicate(Notes()) as other, ThreadPoolExecutor() as pool, \
+                    mock.patch("edgeraft._replica.AHEAD_SECONDS", 120):
+                for count, notes in enumerate([other, one], 1):
+                    changed = notes.changed
+                    changed.clear()
+                    reader = edgeraft.stale(notes) if is_stale else notes
+                    seen = pool.submit(lambda changed=changed, reader=reader: changed.wait(120) and reader.count())
+                    one.add("a")
+                    self.assertEqual(seen.result(), count)
+            self.delete()
+
+    def test_a_hook_reads_the_state_after_its_command(self):
+        counts = queue.Queue()
+        notes = self.replicate(Notes(), on_command=lambda command: counts.put((command.result, notes.count())))
+        with ThreadPoolExecutor(8) as pool:
+            list(pool.map(notes.add, range(40)))
+        self.assertEqual([counts.get(timeout=120) for _ in range(40)], [(n, n) for n in range(1, 41)])
+
+    def test_a_command_that_catches_everything_gets_its_time(self):
+        notes = self.replicate(Notes())
+        notes.stamp()
+        self.assertEqual(list(map(type, notes.notes)), [int])
+
+    def test_a_hook_gets_the_recorded_exception(self):
+        with self.killed(), self.replicate(Notes()) as notes:
+            for how in "refuse('ann')", "open('/nonexistent')", "sys.exit(3)":
+                self.assertRaises(BaseException, notes.answer, how)  # noqa: B017 - the hook checks them
+        heard = []
+        with mock.patch.dict(globals(), refuse=None, open=None, sys=None):
+            self.replicate(Notes(), on_command=heard.append)
+        refusal, missing, end = (command.error for command in heard)
+        self.assertEqual((type(refusal), str(refusal), refusal.reason), (Refusal, "ann may not", 7))
+        self.assertEqual((type(missing), missing.errno, missing.filename, end.code), (FileNotFoundError, 2, "/nonexistent", 3))
+
+    def test_a_result_that_is_not_recorded_needs_the_same_state(self):
+        heard = queue.Queue()
+        notes = self.replicate(Notes())
+        self.replicate(Notes(), on_command=heard.put)
+        self.assertEqual((notes.answer("range(3)"), heard.get(timeout=120).result), (range(3), range(3)))
+        self.assertEqual((notes.draw(1000), heard.get(timeout=120).error.code), (notes.notes[0], "result_lost"))
+
+    def test_a_caller_that_another_program_has_overtaken(self):
+        notes = self.replicate(Notes())
+        other = self.replicate(Notes())
+        keeper = notes._edgeraft.replica._follower.keeper
+        with mock.patch.multiple(keeper, to_settle=lambda now: [], _calm_at=float("inf")), mock.patch("edgeraft._turns.DEAD_SECONDS", 0):
+            self.assertEqual(notes.draw(8), other.notes[0])
+            self.assertEqual(notes.answer("'x' * 2000"), "x" * 2000)
+            self.fails("result_lost", notes.draw, 1000)
+        self.assertEqual(notes.notes, other.notes)
+
+    def test_the_call_of_a_dead_program_takes_effect(self):
+        notes = self.replicate(Notes())
+        with mock.patch("edgeraft._turns.DEAD_SECONDS", 0):
+            self.by_curl("add", "a", id="dead.1", settles=1)
+            self.assertEqual((notes.add("b"), self.unsure()), (2, ""))
+
+    def test_a_large_change_goes_in_parts(self):
+        with self.killed(), self.replicate(Notes()) as notes:
+            drawn = notes.draw(100_000)
+        self.assertEqual(self.replicate(Notes()).notes, [drawn])
+
+    def test_an_agent_that_takes_only_short_commands(self):
+        change = Agent.change
+
+        async def limited(agent, method, path, query, body):
+            if len(body) > 300:
+                raise edgeraft.Error("too_large", "the command is too large")
+            return await change(agent, method, path, query, body)
+
+        with self.killed(), mock.patch.object(Agent, "change", limited), self.replicate(Notes()) as notes:
+            drawn = [notes.draw(200), notes.draw(2)]
+        self.assertEqual(self.replicate(Notes()).notes, drawn)
+
+    def test_a_checkpoint_takes_the_place_of_an_outcome_without_room(self):
+        self.replicate(Notes()).__exit__()
+        calls = 0
+        for size in 60_000, 4000, 200, 0:
+            try:
+                while True:
+                    self.by_curl("draw", 4, padding="x" * size)
+                    calls += 1
+            except edgeraft.Error as error:
+                self.assertEqual(error.code, "checkpoint_needed")
+        heard = []
+        with self.killed(), self.replicate(Notes(), on_command=heard.append) as notes:
+            drawn = [*notes.notes, notes.draw(4)]
+        self.assertEqual((len(drawn), self.replicate(Notes()).notes, self.unsure()), (calls + 1, drawn, ""))
+        self.assertEqual([command.result for command in heard[:calls]], drawn[:calls])
+
+    def test_bytes_that_no_program_reads_change_nothing(self):
+        notes = self.replicate(Notes())
+        for entry in b"\xff", b"[]", b'{"call":"add","args":5}', b'{"edgeraft":"outcome","outcomes":[{"first":3}]}', b"edgeraft-part 3":
+            self.ask("POST", "/append", entry)
+        self.assertEqual((notes.add("a"), self.replicate(Notes()).notes), (1, ["a"]))
+
+    def test_a_command_that_calls_its_own_object_gets_an_error(self):
+        notes = self.replicate(Notes())
+        with mock.patch.dict(globals(), stand_in=notes):
+            self.assertRaises(RuntimeError, notes.answer, "stand_in.add(1)")
+            self.assertEqual(notes.answer("stand_in.count()"), 0)
+
+
+@mock.patch("edgeraft._keeper.LATE_SECONDS", 1000)
+class TestLargeStates(OutcomeTest):
+    def run_program(self, code):
+        """Returns what it prints."""
+        head = f"import asyncio, edgeraft, os; from test_outcomes import Notes; edgeraft._keeper.LATE_SECONDS = 1000; NAME = {self.name!r}; notes = Notes({HUGE})\n"
+        python = os.environ.get("EDGERAFT_TEST_PYTHON", sys.executable).split()  # another Python may need its own loader
+        return subprocess.run([*python, "-c", head + code], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
+
+    def test_one_outcome_follows_for_all_calls(self):
+        with self.replicate(Notes(HUGE)) as notes:
+            before = self.number()
+            drawn = [notes.draw(4) for _ in range(10)]
+            self.assertEqual((notes.notes, self.number() - before), (drawn, 10))
+        self.assertEqual((self.replicate(Notes(HUGE)).notes, self.unsure()), (drawn, ""))
+
+    def test_the_call_of_another_program_makes_the_outcome_due(self):
+        one, other = self.replicate(Notes(HUGE)), self.replicate(Notes(HUGE))
+        with mock.patch("edgeraft._turns.DEAD_SECONDS", 1000):
+            drawn = [one.draw(4), one.draw(4), other.draw(4)]
+        self.assertEqual((other.notes, self.unsure()), (drawn, ""))
+
+    def test_a_program_that_ends_records_its_outcome(self):
+        blocking = "print(edgeraft.connect().replicate(NAME, notes).draw(4))"
+        awaiting = "async def main():\n print(await (await edgeraft.connect_async().replicate(NAME, notes)).draw(4))\nasyncio.run(main())"
+        drawn = [self.run_program(blocking), self.run_program(awaiting)]
+        self.assertEqual((self.replicate(Notes(HUGE)).notes, self.unsure()), (drawn, ""))
+
+    def test_an_asyncio_block_that_ends_records_its_outcome(self):
+        async def use():
+            async with edgeraft.connect_async(timeout=120).replicate(self.name, Notes(HUGE)) as notes:
+                return await asyncio.gather(notes.draw(4), notes.draw(4))
+
+        self.assertEqual((sorted(asyncio.run(use())), self.unsure()), (sorted(self.replicate(Notes(HUGE)).notes), ""))
+
+    def test_a_caller_that_dies_before_its_outcome_is_a_finding(self):
+        self.run_program("edgeraft.connect().replicate(NAME, notes).add('a'); os._exit(0)")
+        with mock.patch("edgeraft._turns.DEAD_SECONDS", 0):
+            self.assertEqual(self.replicate(Notes(HUGE)).notes, ["a"])
+        self.assertIn("add, has not recorded its outcome", self.unsure())
+
+    def test_a_new_version_lets_the_old_program_record_its_outcome(self):
+        class Newer(Notes):
+            @edgeraft.upgrade(2)
+            def convert(self):
+                self.notes.append("upgraded")
+
+        old = self.replicate(Notes(HUGE))
+        drawn = old.draw(4)
+        with mock.patch("edgeraft._turns.DEAD_SECONDS", 1000):
+            self.assertEqual((self.replicate(Newer(HUGE)).notes, self.unsure()), ([drawn, "upgraded"], ""))
+        self.fails("wrong_version", edgeraft.wait, old)
+
+
+class TestForeignCheckpoints(OutcomeTest):
+    """The test stores them as a program with an earlier module does."""
+
+    def store(self, number, *notes):
+        query = {"lineage": self.ask("GET")["lineage"], "number": number}
+        run(self.er._agent.call("PUT", f"/v1/objects/{self.name}/checkpoint", query, json.dumps({"padding": "", "notes": notes}).encode()))
+
+    def test_a_returned_result_stands_and_the_dispute_is_a_finding(self):
+        for later_calls in 0, 2:
+            with self.killed(), self.replicate(Notes()) as notes:
+                drawn = [notes.draw(4)]
+                number = self.number()
+                drawn += [notes.draw(4) for _ in range(later_calls)]
+                self.store(number, "other")
+                self.assertEqual(notes.notes, drawn)
+                self.await_that(notes, lambda keeper, number=number: keeper.compared > number)
+            with self.replicate(Notes()) as notes:
+                self.assertEqual(notes.notes, drawn)
+            self.assertIn("different outcomes", self.unsure())
+            self.delete()
+
+    def test_the_code_of_an_earlier_caller_decides_and_the_dispute_is_a_finding(self):
+        notes = self.replicate(Notes())
+        number = self.by_curl("draw", 4, id="earlier")
+        self.assertEqual(notes.count(), 1)
+        self.store(number, "theirs")
+        self.assertEqual((notes.notes, notes.add("a"), self.replicate(Notes()).notes), (["theirs"], 2, ["theirs", "a"]))
+        self.assertIn("different outcomes", self.unsure())
+
+    def test_other_bytes_for_the_same_state_are_no_dispute(self):
+        heard = queue.Queue()
+        with mock.patch("edgeraft._turns._leading", lambda steps, turn: [step for step in steps[:1] if not step.name]):
+            notes = self.replicate(Notes(), on_command=heard.put)
+            notes.add("a")
+            self.store(self.by_curl("add", "b", id="earlier"), "a", "b")
+            self.assertEqual([heard.get(timeout=120).result for _ in "ab"], [1, 2])
+        self.assertEqual((notes.add("c"), self.replicate(Notes()).notes, self.unsure()), (3, ["a", "b", "c"], ""))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,249 @@
+"""Seeded programs on one object, without I/O: they call at once, lag, die, and draw random numbers.
+
+The judge: whatever a caller, a hook or a linearizable read has seen is in the final state, and each call gets its answer.
+"""
+import hashlib
+import os
+import random
+import unittest
+from unittest import mock
+
+import common  # noqa: F401 - it silences the log
+import edgeraft
+from edgeraft import _keeper
+from edgeraft._disputes import Verdict
+from edgeraft._entries import encode_outcomes
+from edgeraft._keeper import Keeper
+from edgeraft._ledger import State
+from edgeraft._machine import Machine
+from edgeraft._text import Text
+
+SEEDS = int(os.environ.get("EDGERAFT_TEST_SEEDS", "25"))
+
+
+class Journal:
+    draw = None  # of the world
+
+    def __init__(self):
+        self.lines = []
+
+    @edgeraft.command
+    def add(self, name, size):
+        self.lines.append([name, len(self.lines), Journal.draw()])
+        if size < 0:
+            raise ValueError(self.lines[-1])
+        return [self.lines[-1], "x" * size]
+
+    @edgeraft.command
+    def stamp(self, name, size):
+        line = self.add(name, 0)[0]
+        line.append(edgeraft.time_ms())
+        return [line, ""]
+
+
+class Program:
+    """Does with a keeper what the follower, the settler and the callers do."""
+
+    def __init__(self, world):
+        self.world = world
+        self.target = Journal()
+        self.machine = Machine(self.target, ())
+        self.keeper = Keeper(self.machine, 0)
+        self.has_hook = world.rng.random() < 0.4
+        self.keeper.readers = int(self.has_hook)
+        self.calls = {}  # by sender: the entry until it is committed
+        self.entries = []  # of a proposal
+        self.sent = 0
+        self.checkpoint = None
+        self.take_checkpoint()
+        while self.keeper.ledger.number < len(world.log):
+            self.receive()
+        self.keeper.is_replay = False
+        self.keeper.note_life(world.now)
+
+    def take_checkpoint(self):
+        number, data = self.world.checkpoint
+        verdict, review = self.keeper.take_checkpoint("lineage", number, State(Text.of(data), int(number > 0)), self.world.now)
+        if verdict is Verdict.RELOAD:
+            self.entries = []
+            self.sent = 0
+        if verdict is Verdict.REPLACE:
+            self.world.append(encode_outcomes([], 0, "", 100)[0])
+        self.settle(review)
+
+    def receive(self):
+        world = self.world
+        keeper = self.keeper
+        if keeper.compared < world.checkpoint[0] and world.horizon <= keeper.ledger.number:
+            self.take_checkpoint()
+        elif keeper.ledger.number < len(world.log):
+            keeper.take(*world.log[keeper.ledger.number], world.now)
+            self.settle(None)
+
+    def settle(self, review):
+        keeper = self.keeper
+        while review := review or keeper.settle(self.world.now):
+            for place, step in enumerate(review.steps):
+                if self.has_hook and step.name:
+                    self.world.see(review.result(place))
+                    self.world.seen += keeper.look("lines", lambda journal: [list(line) for line in journal.lines[-1:]], stale=False)
+            review = None
+        self.checkpoint = keeper.due_checkpoint() or self.checkpoint
+        self.world.findings += bool(keeper.notices.take_finding())
+
+    def call(self):
+        if len(self.calls) < 3 and not self.world.is_calm:
+            sender, entry = self.keeper.sign(self.world.entry(self.machine), may_be_late=True)
+            self.calls[sender] = self.keeper.run_early(entry, self.world.now)
+
+    def commit(self):
+        for sender, entry in self.calls.items():
+            if entry and self.world.rng.random() < 0.7:
+                self.world.append(entry)
+                self.calls[sender] = None
+
+    def answer(self):
+        for sender in list(self.calls):
+            if answer := self.keeper.answer(sender):
+                assert answer[1] is None, answer
+                self.world.see(answer[0])
+            if answer or (self.world.has_strangers and self.is_covered(sender)):
+                self.keeper.hang_up(sender)
+                del self.calls[sender]
+
+    def is_covered(self, sender):
+        return self.calls[sender] is None and any(sender.encode() + b'"' in data for _, data in self.world.log[:self.keeper.ledger.settled])
+
+    def propose(self):
+        keeper = self.keeper
+        if self.entries:
+            self.sent = self.world.append(self.entries.pop(0))
+        elif keeper.ledger.number >= self.sent and (chosen := keeper.to_settle(self.world.now)):
+            proposal = keeper.propose(chosen, self.world.now, has_asked=True)
+            self.world.findings += bool(keeper.notices.take_finding())
+            self.entries = encode_outcomes(proposal.outcomes, proposal.last, os.urandom(8).hex(), self.world.rng.choice([300, 60_000]))
+
+    def read(self):
+        is_linearizable = self.keeper.has(len(self.world.log)) and self.keeper.compared == self.world.checkpoint[0]
+        lines = self.keeper.look("lines", lambda journal: [list(line) for line in journal.lines], stale=not is_linearizable)
+        self.world.seen += lines * is_linearizable
+
+    def store(self):
+        if self.checkpoint:
+            self.world.store(self.checkpoint.number, self.checkpoint.text.data)
+            self.checkpoint = None
+
+
+class World:
+    def __init__(self, seed, *, has_strangers):
+        self.rng = rng = random.Random(seed)
+        self.has_strangers = has_strangers  # which store the state that their own runs have made, as earlier modules do
+        self.is_random = rng.random() < 0.6
+        Journal.draw = lambda: rng.randrange(1000) if self.is_random else 0
+        self.now = 100.0
+        self.log = [({"number": 1, "version": 1, "due": True}, b"")]
+        self.checkpoint = (0, b"")
+        self.horizon = 0  # the length of the log when that was stored
+        self.names = 0
+        self.seen = []
+        self.lost = 0  # results
+        self.findings = 0
+        self.is_calm = False
+        self.programs = [Program(self) for _ in range(rng.choice([1, 2, 4]))]
+
+    def entry(self, machine):
+        self.names += 1
+        return machine.codec.encode_call(self.rng.choice(["add"] * 5 + ["stamp"]), (self.names, self.rng.choice([0, 0, 0, -1, 2000])), {})
+
+    def append(self, data):
+        self.log.append(({"number": len(self.log) + 1, "time_ms": int(self.now * 1000), "due": self.rng.random() < 0.1}, data))
+        return len(self.log)
+
+    def store(self, number, data):
+        if number > self.checkpoint[0]:
+            self.checkpoint = (number, data)
+            self.horizon = len(self.log)
+
+    def see(self, result):
+        if isinstance(result.error, edgeraft.Error):
+            self.lost += 1
+        else:
+            self.seen.append(list(result.error.args[0] if result.error else result.value[0]))
+
+    def store_as_stranger(self):
+        program = Program(self)
+        ledger = program.keeper.ledger
+        number = self.rng.randint(self.checkpoint[0], ledger.number)
+        twin = program.machine.copy(State(Text.of(self.checkpoint[1]), int(self.checkpoint[0] > 0)))
+        for step in ledger.steps(self.checkpoint[0], number):
+            program.machine.run(twin, step)
+        self.store(number, program.machine.encode(twin))
+
+    def step(self, pace):
+        rng = self.rng
+        self.now += rng.expovariate(1 / pace)
+        program = rng.choice(self.programs)
+        actions = program.receive, program.call, program.commit, program.answer, program.propose, program.read, program.store
+        rng.choices(actions, [10, 1, 3, 3, 5, 1, 1])[0]()
+
+    def run(self):
+        rng = self.rng
+        pace = rng.choice([0.001, 0.01, 0.2])  # the slowest programs are taken for dead
+        deaths = rng.choice([0, 0.01])
+        for _ in range(600):
+            self.step(pace)
+            if rng.random() < deaths:
+                self.programs[rng.randrange(len(self.programs))] = Program(self)
+            if rng.random() < 0.01:
+                self.append(self.entry(self.programs[0].machine))
+            if self.has_strangers and rng.random() < 0.005:
+                self.store_as_stranger()
+        self.is_calm = True
+        self.is_untroubled = pace == 0.001 and not deaths
+        for _ in range(20_000):
+            self.step(0.003 if self.is_untroubled else 0.02)
+            if all(map(self.is_done, self.programs)):
+                return
+        raise AssertionError("a call starves, or a step stays open")
+
+    def is_done(self, program):
+        keeper = program.keeper
+        return not (program.calls or program.checkpoint) and keeper.ledger.settled == len(self.log) and keeper.compared == self.checkpoint[0]
+
+    def judge(self, may_differ):
+        """Returns whether a result has changed."""
+        fresh = Program(self)
+        states = {hashlib.sha256(program.keeper.ledger.state.text.data).digest() for program in [*self.programs, fresh]}
+        assert len(states) == 1 and not fresh.keeper.ledger.open, "the programs differ"
+        lines = fresh.keeper.look("lines", lambda journal: journal.lines, stale=False)
+        assert len({line[0] for line in lines}) == len(lines) == sum(data.startswith(b'{"call"') for _, data in self.log), "a call has not taken effect once"
+        changed = [line for line in self.seen if line not in lines]
+        assert not changed or (may_differ and self.is_random and self.findings), f"{changed[0]} was seen"
+        assert may_differ or not self.findings, "there is a finding"
+        assert self.is_random or not self.lost, "a result is lost"
+        return bool(changed)
+
+
+class TestSimulation(unittest.TestCase):
+    def changes(self, *, has_strangers=False, may_differ=False):
+        changes = 0
+        for seed in range(SEEDS):
+            with self.subTest(seed=seed), mock.patch.object(_keeper, "random", random.Random(seed)):
+                world = World(seed, has_strangers=has_strangers)
+                world.run()
+                changes += world.judge(may_differ and (has_strangers or not world.is_untroubled))
+        return changes
+
+    def test_no_result_changes(self):
+        self.assertEqual(self.changes(), 0)
+
+    def test_a_result_of_a_large_state_changes_only_with_a_finding(self):
+        with mock.patch.object(_keeper, "LATE_BYTES", 60):
+            self.assertGreater(self.changes(may_differ=True), 0)
+
+    def test_the_checkpoint_of_an_earlier_module_changes_a_result_only_with_a_finding(self):
+        self.assertGreater(self.changes(has_strangers=True, may_differ=True), 0)
+
+
+if __name__ == "__main__":
+    unittest.main()
