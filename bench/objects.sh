@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Measures replicated objects on three agents on loopback. Needs Debian's python3-pysyncobj.
+# Measures the start of a Python object with a long history, on three agents on loopback.
 #
-#   bench/objects.sh [--calls N] [COMMANDS...]    the default is 100000 and 1000000 commands
+#   bench/objects.sh [COMMANDS...]    the default is 100000 and 1000000 commands
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
