@@ -58,8 +58,10 @@ def work(socket: str, name: str, accounts: int, threads: int) -> None:
 
     print(flush=True)
     for _ in sys.stdin:
+        deadline = time.monotonic() + SECONDS
         with ThreadPoolExecutor(threads) as pool:
-            print(*itertools.chain(*pool.map(call_until, [time.monotonic() + SECONDS] * threads)), flush=True)
+            others = pool.map(call_until, [deadline] * (threads - 1))
+            print(*call_until(deadline), *itertools.chain(*others), flush=True)
 
 
 @contextmanager

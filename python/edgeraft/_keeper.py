@@ -154,13 +154,18 @@ class Keeper:
         is_late = may_be_late and not self.is_ending and self.ledger.state.text.size > LATE_BYTES
         return sender, with_fields(entry, {"id": sender, "settles": Settles.SENDER_LATER if is_late else Settles.SENDER})
 
+    def may_run_early(self, now: float) -> bool:
+        """Returns whether the call that was just signed is likely to meet nobody."""
+        ledger = self.ledger
+        is_alone = len(self._answers) == 1 and not ledger.open and now >= self._calm_at
+        return is_alone and not self.is_replay and ledger.version == self._machine.newest and ledger.state.text.size <= LATE_BYTES
+
     def run_early(self, entry: bytes, now: float) -> bytes:
-        """Runs a signed call before its commit if it is likely to meet nobody. Returns the entry with its outcome then."""
+        """Runs a signed call before its commit if that is worth it. Returns the entry with its outcome then."""
         ledger = self.ledger
         runner = self.runner
         step = Step(0, NO_TIME, ledger.version, entry)
-        is_alone = len(self._answers) == 1 and not ledger.open and now >= self._calm_at
-        if not is_alone or step.settles is not Settles.SENDER or step.name in self._timed or ledger.version != self._machine.newest:
+        if not self.may_run_early(now) or step.sender not in self._answers or step.name in self._timed:
             return entry
         runner.sample.undo_stray_change(thorough=True)
         runner.align(ledger.state)
@@ -232,14 +237,18 @@ class Keeper:
         waiting = ledger.open[len(self.runner.ahead):]
         return (waiting[0].number - 1 if waiting else ledger.number) >= number
 
+    def run_open_steps(self) -> None:
+        """Lets a stale read see the open steps whose senders have not waited for an outcome."""
+        if self.runner.shown is None:
+            self.load()
+            waiting = self.ledger.open[len(self.runner.ahead):]
+            self.runner.run_all(list(itertools.takewhile(lambda step: step.settles is not Settles.SENDER, waiting)))
+
     def look(self, name: str, look: Look, *, stale: bool) -> Any:
-        """Reads the settled state. A stale read also shows the open steps whose senders have not waited for an outcome."""
+        """Reads the settled state. A stale read also shows the steps that have run ahead."""
         runner = self.runner
         if runner.shown is None and not (stale and runner.ahead):
             runner.align(self.ledger.state)
-        if runner.shown is None and stale:
-            waiting = self.ledger.open[len(runner.ahead):]
-            runner.run_all(list(itertools.takewhile(lambda step: step.settles is not Settles.SENDER, waiting)))
         return runner.reads.run(name, look)
 
     def hides_a_run(self) -> bool:

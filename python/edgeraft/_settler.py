@@ -73,7 +73,10 @@ class Settler:
         with self._signal.guard:
             keeper.is_ending = True
             ledger = keeper.ledger
-            owed = (self._sending or self._propose()) if keeper.owes_outcome() else None
+            owed = self._sending if keeper.owes_outcome() else None
+            if keeper.runner.shown is not None:
+                owed = keeper.propose(list(keeper.runner.ahead), clock(), has_asked=True)
+            owed = owed if owed and self._is_open(owed) else None
             last = Checkpoint(keeper.lineage, *(owed.ends[0] if owed else (ledger.settled, ledger.state.text)))
             is_unstored = keeper.has_called and (owed or ledger.last_step > keeper.compared)
             keeper.has_called = False

@@ -1,9 +1,15 @@
 """A condition variable for threads or tasks, which an error can end."""
 from __future__ import annotations
 
-from typing import Any, Callable
+import _thread
+import threading
+from concurrent.futures import Future
+from typing import Any, Callable, TypeVar
 
+from ._http import Blocking
 from ._item import Error
+
+T = TypeVar("T")
 
 
 class Signal:
@@ -40,6 +46,27 @@ class Signal:
             with self.guard:
                 del self._watchers[event]
         return await self.until(lambda: True, None) and bool(event.is_set())
+
+    def unsignalled(self, function: Callable[[], T]) -> T | None:
+        """Calls a function under the guard, and outside of a blocking program's main thread. A signal handler may raise an
+        exception anywhere in that thread, and a command would take it for its own. Returns None if no thread can start."""
+        outcome: Future[T] = Future()
+
+        def call() -> None:
+            try:
+                with self.guard:
+                    outcome.set_result(function())
+            except BaseException as error:  # noqa: BLE001 - the caller gets it
+                outcome.set_exception(error)
+
+        if isinstance(self._io, Blocking) and threading.current_thread() is threading.main_thread():
+            try:
+                _thread.start_new_thread(call, ())
+            except RuntimeError:  # the program is ending
+                return None
+        else:
+            call()
+        return outcome.result()
 
     async def sleep(self, seconds: float) -> None:
         """Sleeps through all steps, but not through the end."""

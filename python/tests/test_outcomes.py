@@ -3,6 +3,7 @@ import asyncio
 import json
 import os
 import queue
+import signal
 import subprocess
 import sys
 import threading
@@ -111,6 +112,18 @@ class TestOutcomes(OutcomeTest):
         notes = self.replicate(Notes())
         notes.stamp()
         self.assertEqual(list(map(type, notes.notes)), [int])
+
+    def test_a_signal_handler_cuts_no_command_short(self):
+        self.addCleanup(signal.signal, signal.SIGUSR1, signal.signal(signal.SIGUSR1, lambda *_: sys.exit()))
+        halves = "self.notes.append(1), signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1), [*range(10)], self.notes.append(2)"
+        with mock.patch("edgeraft._turns.HELP_SECONDS", 1000), self.replicate(Notes()) as notes:
+            self.assertRaises(SystemExit, notes.answer, halves)
+            self.assertEqual(notes.notes, [])
+            number = self.by_curl("answer", halves)
+            self.await_that(notes, lambda keeper: keeper.ledger.number >= number)
+            self.assertRaises(SystemExit, edgeraft.stale(notes).count)
+            signal.signal(signal.SIGUSR1, signal.SIG_IGN)
+            self.assertEqual(notes.notes, [1, 2])
 
     def test_a_hook_gets_the_recorded_exception(self):
         with self.killed(), self.replicate(Notes()) as notes:

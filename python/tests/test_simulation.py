@@ -125,6 +125,8 @@ class Program:
 
     def read(self):
         is_linearizable = self.keeper.has(len(self.world.log)) and self.keeper.compared == self.world.checkpoint[0]
+        if not is_linearizable:
+            self.keeper.run_open_steps()
         lines = self.keeper.look("lines", lambda journal: [list(line) for line in journal.lines], stale=not is_linearizable)
         self.world.seen += lines * is_linearizable
 
