@@ -65,6 +65,7 @@ class Asyncio:
     """Has the methods of `Blocking`."""
 
     Event = asyncio.Event
+    Wakeup = asyncio.Event
     Lost = Lost
     Cutoff = Cutoff
     Slots = asyncio.Semaphore

@@ -52,8 +52,7 @@ class Follower:
         self._listener = listener
         self._stale = stale
         self.signal = Signal(self._io)
-        self.keeper = Keeper(machine, remote.accepted)
-        self.keeper.readers = int(listener.on_command is not None)
+        self.keeper = Keeper(machine, remote.accepted, has_hook=listener.on_command is not None)
         self.settler = Settler(remote, machine, self.keeper, self.signal)
         self.checkpoints = Checkpoints(remote, self.signal)
         self.task: object = None  # the thread or task that reads

@@ -6,6 +6,7 @@ import contextlib
 import errno
 import json
 import os
+import queue
 import socket
 import threading
 import time
@@ -108,20 +109,41 @@ class Answer:
         self._received += data
 
 
-class ThreadSlots(threading.Semaphore):
-    """A semaphore of threads for `async with`."""
+class ThreadWakeup:
+    """An event for one waiter. Unlike those of `threading`, it has no lock that Ctrl-C could leave held."""
+
+    def __init__(self) -> None:
+        self._tokens: queue.SimpleQueue[bool] = queue.SimpleQueue()
+
+    def set(self) -> None:
+        self._tokens.put(True)
+
+    def wait(self, seconds: Optional[float]) -> bool:
+        with contextlib.suppress(queue.Empty):
+            return self._tokens.get(timeout=None if seconds is None else max(seconds, 0))
+        return False
+
+
+class ThreadSlots:
+    """A semaphore of threads for `async with`. The main thread needs no slot, because Ctrl-C could keep it from freeing one."""
+
+    def __init__(self, count: int) -> None:
+        self._free = threading.Semaphore(count)
 
     async def __aenter__(self) -> None:
-        self.acquire()
+        if threading.current_thread() is not threading.main_thread():
+            self._free.acquire()
 
     async def __aexit__(self, *error: object) -> None:
-        self.release()
+        if threading.current_thread() is not threading.main_thread():
+            self._free.release()
 
 
 class Blocking:
     """Input and output by blocking calls. Coroutines that use it never suspend, so `run` can drive them."""
 
     Event = threading.Event
+    Wakeup = ThreadWakeup
     Lost = Lost
     Slots = ThreadSlots
     Lock = staticmethod(threading.RLock)

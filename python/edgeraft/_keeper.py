@@ -23,7 +23,7 @@ from ._meaning import SMALL_BYTES
 from ._notices import Notices
 from ._proposer import Proposal, Proposer
 from ._reads import Look
-from ._results import Result, detached
+from ._results import Result
 from ._review import Review
 from ._runner import Runner
 from ._text import Text
@@ -38,15 +38,15 @@ log = logging.getLogger("edgeraft")
 
 
 class Keeper:
-    def __init__(self, machine: Machine, accepted: int) -> None:
+    def __init__(self, machine: Machine, accepted: int, *, has_hook: bool) -> None:
         self._machine = machine
         self._accepted = accepted
-        self._program = os.urandom(5).hex()
+        self._has_hook = has_hook
         self._senders = itertools.count(1)
         self.notices = Notices()
         self.runner = Runner(machine, self.notices)
         self._answers: dict[str, Result | None] = {}  # for the callers that wait, by sender
-        self.readers = 0  # that wait for the state; a hook counts as one
+        self.readers = 0  # that wait for the state
         self.is_replay = True
         self.is_ending = False  # no further call may return before its outcome
         self.has_called = False
@@ -59,6 +59,7 @@ class Keeper:
         self._delay = random.uniform(0, _turns.HELP_SECONDS)
         self._may_replace = True
         self.lineage = ""
+        self._program = ""  # its name in the steps that it sends
         self._restore("", 0, State(Text.of(b""), 0))
 
     def _restore(self, lineage: str, number: int, state: State) -> None:
@@ -66,7 +67,9 @@ class Keeper:
         self._machine.need(state.version)
         self.runner.discard()
         self.runner.forget()
-        self.runner.ran = self.runner.ran if lineage == self.lineage else 0
+        if lineage != self.lineage:
+            self.runner.ran = 0
+            self._program = os.urandom(5).hex()  # it has no outcome any more for its steps in a backup
         self.lineage = lineage
         self.ledger = Ledger(number, state)
         self.proposer = Proposer(self._machine, self.runner, self.ledger, self.notices, self._program, self._accepted)
@@ -191,8 +194,8 @@ class Keeper:
         result = self._answers[sender]
         problem = None
         if result is None and runner.shown is not None:
-            result = next((runner.ahead[step] for step in reversed(runner.ahead) if step.sender == sender), None)
-            result = result and result._replace(value=detached(result.value))  # the outcome has yet to record it
+            copies = (runner.ahead[step].copy() for step in reversed(runner.ahead) if step.sender == sender)  # the outcome has yet to record it
+            result = next(copies, None)
             problem = self.proposer.unstorable
         if result is None:
             return None
@@ -216,7 +219,8 @@ class Keeper:
             return [] if has_run_all else list(steps)
         if self.runner.shown is not None and has_run_all and now < self._late_at and not self.is_ending:
             return []
-        turn = _turns.Turn(self._program, now, self._moved_at, self.ledger.state.text.size, self.readers > 0, self._guessed, self._delay)
+        is_needed = self._has_hook or self.readers > 0
+        turn = _turns.Turn(self._program, now, self._moved_at, self.ledger.state.text.size, is_needed, self._guessed, self._delay)
         return _turns.to_settle(steps, turn)
 
     def propose(self, chosen: list[Step], now: float, *, has_asked: bool) -> Proposal | None:
@@ -277,7 +281,8 @@ class Keeper:
         review = Review(self._machine, batch, self.runner.follow(batch, runs=not self.is_replay))
         for place, step in enumerate(batch.steps):
             if step.sender in self._answers and self._answers[step.sender] is None:
-                self._answers[step.sender] = review.result(place)
+                result = review.result(place)
+                self._answers[step.sender] = result.copy() if self._has_hook else result
         return review
 
     def _is_late(self, step: Step) -> bool:

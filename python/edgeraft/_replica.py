@@ -3,7 +3,9 @@ from __future__ import annotations
 
 import atexit
 import contextlib
+import functools
 import os
+import sys
 import threading
 import weakref
 from collections.abc import Iterable
@@ -39,6 +41,13 @@ def _after_fork() -> None:
 def _at_exit() -> None:
     for replica in list(_replicas):
         replica.part()
+
+
+@functools.cache
+def _part_with_child(process: int) -> None:
+    """A child of `multiprocessing` ends without atexit."""
+    if "multiprocessing.util" in sys.modules:
+        sys.modules["multiprocessing.util"].Finalize(None, _at_exit, exitpriority=0)
 
 
 os.register_at_fork(after_in_child=_after_fork)
@@ -173,6 +182,7 @@ class Replica:
         self._closer = when_dropped(self.machine.target, io.deferred(self.close))
         self._process = os.getpid()
         self._follower.start()
+        _part_with_child(os.getpid())
 
     async def _commit(self, follower: Follower, entry: bytes) -> tuple[Result, StateError | None]:
         """Returns the result of a step, and what is wrong with the state after it."""
@@ -273,4 +283,4 @@ class Replica:
             return done()
 
         if not await follower.signal.until(look, None if patient else self._agent.timeout):
-            raise Error(late, "the object does not catch up; see edgeraft status, or whether on_command is slow")
+            raise Error(late, "the object does not catch up; see edgeraft status, or whether a command or on_command is slow in this program or in the last caller")

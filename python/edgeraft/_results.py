@@ -4,6 +4,7 @@ from __future__ import annotations
 import copy
 import json
 import sys
+import zlib
 from collections.abc import ItemsView, Iterator, KeysView, ValuesView
 from typing import Any, NamedTuple
 
@@ -17,6 +18,9 @@ class Result(NamedTuple):
     value: Any
     error: BaseException | None = None
 
+    def copy(self) -> Result:
+        return Result(detached(self.value), self.error)
+
 
 def detached(value: Any) -> Any:
     """Returns a value that shares nothing with the state, which changes while the caller uses it."""
@@ -24,17 +28,17 @@ def detached(value: Any) -> Any:
 
 
 def record(codec: Codec, result: Result) -> str:
-    """Returns "" for a result that is too long, or has a type that cannot be stored."""
+    """Returns only a checksum of a long result, and "" for one with a type that cannot be stored."""
     try:
         node = codec.typed(_parts_of(result.error) if result.error else result.value)
         text = _json.dump({"raised": node} if result.error else [node]).decode()
     except (TypeError, RecursionError):
         return ""
-    return text if len(text) <= MAX_RESULT_BYTES else ""
+    return text if len(text) <= MAX_RESULT_BYTES else f'{{"crc32":{zlib.crc32(text.encode())}}}'
 
 
 def recall(codec: Codec, text: str) -> Result | None:
-    """Undoes `record`. Returns None if this program lacks a class. Nothing is imported."""
+    """Undoes `record`. Returns None for a checksum, or if this program lacks a class. Nothing is imported."""
     try:
         node = json.loads(text)
         if isinstance(node, list):

@@ -26,7 +26,7 @@ class Review:
         recorded = self._batch.results[place]
         result = self._agreeing(self._own, place) or recall(self._machine.codec, recorded) or self._agreeing(self._confirmed, place)
         number = self.steps[place].number
-        return result or Result(None, Error("result_lost", f"command {number} took effect, but another program has run it, and this one cannot get its result"))
+        return result or Result(None, Error("result_lost", f"command {number} took effect, but its result is not stored, and this program gets another one"))
 
     def _agreeing(self, results: list[Result] | None, place: int) -> Result | None:
         recorded = self._batch.results[place]

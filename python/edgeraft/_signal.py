@@ -2,8 +2,8 @@
 from __future__ import annotations
 
 import _thread
+import queue
 import threading
-from concurrent.futures import Future
 from typing import Any, Callable, TypeVar
 
 from ._http import Blocking
@@ -17,72 +17,82 @@ class Signal:
         self._io = io
         self.guard = io.Lock()
         self.ended: Error | None = None
-        self._over = io.Event()
-        self._moved = io.Event()  # set and replaced after each step
-        self._watchers: dict[Any, Callable[[], bool]] = {}  # the events of `when`, with their conditions
+        self._waiting: dict[Any, Callable[[], bool]] = {}  # the wakeup of each waiter, with its condition
 
     async def until(self, done: Callable[[], bool], patience: float | None) -> bool:
         """Tests a condition under the guard after each step. Returns False after `patience` seconds without one."""
         while True:
             with self.guard:
-                if self.ended:
-                    raise Error(self.ended.code, self.ended.message)
+                self._raise_end()
                 if done():
                     return True
-                moved = self._moved
-            if not await self._io.until(moved, patience):
+                wakeup = self._enlist(lambda: True)
+            if not await self._wait(wakeup, patience):
                 return False
 
     async def when(self, is_due: Callable[[], bool], seconds: float | None) -> bool:
         """Is `until` for a condition that is rarely true and changes nothing. The waker tests it, so this task sleeps on."""
-        event = self._io.Event()
         with self.guard:
-            self._watchers[event] = is_due
-            if self.ended or is_due():
-                event.set()
-        try:
-            await self._io.until(event, seconds)
-        finally:
-            with self.guard:
-                del self._watchers[event]
-        return await self.until(lambda: True, None) and bool(event.is_set())
-
-    def unsignalled(self, function: Callable[[], T]) -> T | None:
-        """Calls a function under the guard, and outside of a blocking program's main thread. A signal handler may raise an
-        exception anywhere in that thread, and a command would take it for its own. Returns None if no thread can start."""
-        outcome: Future[T] = Future()
-
-        def call() -> None:
-            try:
-                with self.guard:
-                    outcome.set_result(function())
-            except BaseException as error:  # noqa: BLE001 - the caller gets it
-                outcome.set_exception(error)
-
-        if isinstance(self._io, Blocking) and threading.current_thread() is threading.main_thread():
-            try:
-                _thread.start_new_thread(call, ())
-            except RuntimeError:  # the program is ending
-                return None
-        else:
-            call()
-        return outcome.result()
+            self._raise_end()
+            if is_due():
+                return True
+            wakeup = self._enlist(is_due)
+        return await self._wait(wakeup, seconds)
 
     async def sleep(self, seconds: float) -> None:
         """Sleeps through all steps, but not through the end."""
-        await self._io.until(self._over, seconds)
-        await self.until(lambda: True, None)
+        await self.when(lambda: False, seconds)
 
     def end(self, error: Error) -> None:
         with self.guard:
             self.ended = self.ended or error
-        self._over.set()
         self.wake()
 
     def wake(self) -> None:
         with self.guard:
-            self._moved.set()
-            self._moved = self._io.Event()
-            for event, is_due in self._watchers.items():
-                if not event.is_set() and (self.ended or is_due()):
-                    event.set()
+            for wakeup, is_due in list(self._waiting.items()):
+                if self.ended or is_due():
+                    wakeup.set()
+                    del self._waiting[wakeup]
+
+    def unsignalled(self, function: Callable[[], T]) -> T | None:
+        """Calls a function under the guard, and outside of a blocking program's main thread. A signal handler may raise an
+        exception anywhere in that thread, and a command would take it for its own. Returns None if no thread can start."""
+        outcome: queue.SimpleQueue[tuple[T | None, BaseException | None]] = queue.SimpleQueue()
+
+        def call() -> None:
+            try:
+                with self.guard:
+                    outcome.put((function(), None))
+            except BaseException as error:  # noqa: BLE001 - the caller gets it
+                outcome.put((None, error))
+
+        if not isinstance(self._io, Blocking) or threading.current_thread() is not threading.main_thread():
+            with self.guard:
+                return function()
+        try:
+            _thread.start_new_thread(call, ())
+        except RuntimeError:  # the program is ending
+            return None
+        result, failure = outcome.get()
+        if failure:
+            raise failure
+        return result
+
+    def _enlist(self, is_due: Callable[[], bool]) -> Any:
+        wakeup = self._io.Wakeup()
+        self._waiting[wakeup] = is_due
+        return wakeup
+
+    async def _wait(self, wakeup: Any, seconds: float | None) -> bool:
+        try:
+            is_woken: bool = await self._io.until(wakeup, seconds)
+        finally:
+            with self.guard:
+                self._waiting.pop(wakeup, None)
+        self._raise_end()
+        return is_woken
+
+    def _raise_end(self) -> None:
+        if self.ended:
+            raise Error(self.ended.code, self.ended.message)

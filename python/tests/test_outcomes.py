@@ -136,12 +136,18 @@ class TestOutcomes(OutcomeTest):
         self.assertEqual((type(refusal), str(refusal), refusal.reason), (Refusal, "ann may not", 7))
         self.assertEqual((type(missing), missing.errno, missing.filename, end.code), (FileNotFoundError, 2, "/nonexistent", 3))
 
-    def test_a_result_that_is_not_recorded_needs_the_same_state(self):
+    def test_a_result_that_is_not_recorded_needs_an_equal_run(self):
         heard = queue.Queue()
         notes = self.replicate(Notes())
         self.replicate(Notes(), on_command=heard.put)
         self.assertEqual((notes.answer("range(3)"), heard.get(timeout=120).result), (range(3), range(3)))
         self.assertEqual((notes.draw(1000), heard.get(timeout=120).error.code), (notes.notes[0], "result_lost"))
+        self.assertEqual((len(notes.answer("os.urandom(2000)")), heard.get(timeout=120).error.code), (2000, "result_lost"))
+
+    def test_a_hook_cannot_change_what_the_caller_gets(self):
+        heard = queue.Queue()
+        notes = self.replicate(Notes(), on_command=lambda command: heard.put(command.result.pop()))
+        self.assertEqual((notes.answer("[1]"), heard.get(timeout=120)), ([1], 1))
 
     def test_a_caller_that_another_program_has_overtaken(self):
         notes = self.replicate(Notes())
@@ -229,7 +235,8 @@ class TestLargeStates(OutcomeTest):
     def test_a_program_that_ends_records_its_outcome(self):
         blocking = "print(edgeraft.connect().replicate(NAME, notes).draw(4))"
         awaiting = "async def main():\n print(await (await edgeraft.connect_async().replicate(NAME, notes)).draw(4))\nasyncio.run(main())"
-        drawn = [self.run_program(blocking), self.run_program(awaiting)]
+        child = f"import multiprocessing\ndef main():\n {blocking}\nchild = multiprocessing.get_context('fork').Process(target=main); child.start(); child.join()"
+        drawn = list(map(self.run_program, [blocking, awaiting, child]))
         self.assertEqual((self.replicate(Notes(HUGE)).notes, self.unsure()), (drawn, ""))
 
     def test_an_asyncio_block_that_ends_records_its_outcome(self):

@@ -48,9 +48,8 @@ class Program:
         self.world = world
         self.target = Journal()
         self.machine = Machine(self.target, ())
-        self.keeper = Keeper(self.machine, 0)
         self.has_hook = world.rng.random() < 0.4
-        self.keeper.readers = int(self.has_hook)
+        self.keeper = Keeper(self.machine, 0, has_hook=self.has_hook)
         self.calls = {}  # by sender: the entry until it is committed
         self.entries = []  # of a proposal
         self.sent = 0
@@ -245,6 +244,22 @@ class TestSimulation(unittest.TestCase):
 
     def test_the_checkpoint_of_an_earlier_module_changes_a_result_only_with_a_finding(self):
         self.assertGreater(self.changes(has_strangers=True, may_differ=True), 0)
+
+    def test_a_late_call_in_a_backup_is_a_finding_also_for_its_own_program(self):
+        with mock.patch.object(_keeper, "LATE_BYTES", 0):
+            world = World(1, has_strangers=False)
+            program = world.programs[0]
+            while not world.seen:
+                world.now += 0.01
+                world.rng.choice([program.call, program.commit, program.receive, program.propose, program.answer] if program.keeper.ledger.settled else
+                                 [program.receive, program.propose])()
+            program.keeper.take_checkpoint("restored", 0, State(Text.of(b""), 0), world.now)
+            program.entries = []
+            for _ in range(100):
+                world.now += 0.1
+                program.receive()
+                program.propose()
+        self.assertEqual((world.findings, program.keeper.ledger.open), (1, []))
 
 
 if __name__ == "__main__":
