@@ -73,7 +73,7 @@ write() { # prefix
 has_services() { [ -d "$revision/internal/service/supervisor" ]; }
 has_objects() { [ -d "$revision/app/object" ]; }
 has_queues() { [ -d "$revision/app/queue" ]; }
-has_seals() { [ -e "$revision/python/edgeraft/_witness.py" ]; }
+has_seals() { [ -e "$revision/python/edgeraft/_meaning.py" ]; }
 has_grants() { [ -d "$revision/internal/grants" ]; }
 has_stopped_parts() { [ -e "$revision/internal/service/supervisor/stopped.go" ]; }
 call() { # method path [body]
@@ -107,7 +107,7 @@ write_queue() { # name
 	call POST "queues/$1/put?attempts=1" 'bed 2'
 	call POST "queues/$1/put" 'bed 3'
 }
-# An object of the release's Python module, with a last command whose outcome only a seal records.
+# An object of the release's Python module, with a last command whose outcome no checkpoint has.
 write_seals() { # prefix
 	AMOUNTS='10 20 30' LIMIT=25 EDGERAFT_SOCKET=$work/single.sock PYTHONPATH=$revision/python \
 		python3 "$repository/internal/agent/testdata/ledger.py" "$1-ledger" | grep -Fx '[10, 20, 25]'

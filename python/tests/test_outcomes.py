@@ -1,5 +1,6 @@
 """How outcomes get into the log, and what callers and hooks get of them, against a real agent."""
 import asyncio
+import contextlib
 import json
 import os
 import queue
@@ -8,12 +9,14 @@ import subprocess
 import sys
 import threading
 import unittest
+import warnings
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import edgeraft
 from edgeraft._agent import Agent
 from edgeraft._http import run
+from own_agent import PATIENCE, aside
 from test_edits import HUGE, EditTest
 
 runs = []
@@ -124,6 +127,27 @@ class TestOutcomes(OutcomeTest):
             self.assertRaises(SystemExit, edgeraft.stale(notes).count)
             signal.signal(signal.SIGUSR1, signal.SIG_IGN)
             self.assertEqual(notes.notes, [1, 2])
+
+    def test_ctrl_c_at_any_function_leaves_the_object_usable(self):
+        notes = self.replicate(Notes())
+        left = 0
+
+        def interrupt(frame, event, argument):
+            nonlocal left
+            left -= 1
+            if left == 0:
+                raise KeyboardInterrupt
+
+        for calls in range(1, 300):
+            left = calls
+            with warnings.catch_warnings(), mock.patch.object(sys, "unraisablehook"), contextlib.suppress(KeyboardInterrupt):
+                warnings.simplefilter("ignore")  # about what was left half done
+                try:
+                    sys.settrace(interrupt)
+                    notes.add("interrupted")
+                finally:
+                    sys.settrace(None)
+            self.assertEqual(aside(notes.answer, str(calls)).result(PATIENCE), calls)
 
     def test_a_hook_gets_the_recorded_exception(self):
         with self.killed(), self.replicate(Notes()) as notes:
