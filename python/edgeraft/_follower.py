@@ -4,6 +4,7 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import random
+import threading
 from collections.abc import AsyncIterator
 from typing import Any, Callable, NamedTuple
 
@@ -100,7 +101,9 @@ class Follower:
         async def guarded() -> None:
             try:
                 await task()
-            except (Exception, SystemExit) as failure:  # noqa: BLE001 - every caller gets it
+            except (Exception, SystemExit) as failure:  # every caller gets it
+                if isinstance(failure, SystemExit) and threading.current_thread() is threading.main_thread():
+                    raise  # from a signal handler, so the program ends and `Settler.part` is still to come
                 error = failure if isinstance(failure, Error) else Error("internal", f"the object has stopped: {failure!r}")
                 if not self.signal.ended and error.code not in NO_FAULT:
                     await self._remote.report(error)
@@ -198,7 +201,7 @@ class Follower:
     async def _take_checkpoint(self, event: Event, data: bytes) -> Verdict:
         keeper = self.keeper
         number = event["number"]
-        with self.signal.guard:
+        with self.signal.running():
             verdict, review = keeper.take_checkpoint(event["lineage"], number, State(Text.of(data), event.get("version", 0)), clock())
             if verdict is Verdict.RELOAD:
                 self._stored = None
@@ -219,7 +222,7 @@ class Follower:
     async def _settle(self) -> None:
         """Applies the outcomes that count by now."""
         while True:
-            with self.signal.guard:
+            with self.signal.running():
                 review = self.keeper.settle(clock())
             if review is None:
                 break
@@ -241,7 +244,7 @@ class Follower:
                 continue
             args: list[Any] = []
             kwargs: dict[str, Any] = {}
-            with self.signal.guard:
+            with self.signal.running():
                 with contextlib.suppress(ValueError):
                     args, kwargs = self._machine.codec.arguments(call)
                 applied = Applied(step.number, call.name, args, kwargs, *review.result(place), step.is_replay)

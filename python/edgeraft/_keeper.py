@@ -157,18 +157,14 @@ class Keeper:
         is_late = may_be_late and not self.is_ending and self.ledger.state.text.size > LATE_BYTES
         return sender, with_fields(entry, {"id": sender, "settles": Settles.SENDER_LATER if is_late else Settles.SENDER})
 
-    def may_run_early(self, now: float) -> bool:
-        """Returns whether the call that was just signed is likely to meet nobody."""
-        ledger = self.ledger
-        is_alone = len(self._answers) == 1 and not ledger.open and now >= self._calm_at
-        return is_alone and not self.is_replay and ledger.version == self._machine.newest and ledger.state.text.size <= LATE_BYTES
-
     def run_early(self, entry: bytes, now: float) -> bytes:
-        """Runs a signed call before its commit if that is worth it. Returns the entry with its outcome then."""
+        """Runs a signed call before its commit if it is likely to meet nobody. Returns the entry with its outcome then."""
         ledger = self.ledger
         runner = self.runner
         step = Step(0, NO_TIME, ledger.version, entry)
-        if not self.may_run_early(now) or step.sender not in self._answers or step.name in self._timed:
+        is_alone = len(self._answers) == 1 and not ledger.open and now >= self._calm_at
+        is_current = not self.is_replay and ledger.version == self._machine.newest
+        if not (is_alone and is_current) or step.settles is not Settles.SENDER or step.name in self._timed:
             return entry
         runner.sample.undo_stray_change(thorough=True)
         runner.align(ledger.state)

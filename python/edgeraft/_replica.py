@@ -151,7 +151,8 @@ class Replica:
             began = keeper.ahead_at
             await follower.signal.until(lambda: not keeper.hides_a_run() or keeper.ahead_at != began, began + AHEAD_SECONDS - clock())
             if keeper.ledger.open and follower.has_state:
-                follower.signal.unsignalled(keeper.run_open_steps)
+                with follower.signal.running():
+                    keeper.run_open_steps()
             await self._until(lambda: follower.has_state and take())
         else:
             await self._until(lambda: not early or keeper.early != early)
@@ -197,8 +198,9 @@ class Replica:
         with follower.signal.guard:
             sender, signed = keeper.sign(entry, may_be_late=entry != LOAD)
         try:
-            with_outcome = follower.signal.unsignalled(lambda: keeper.run_early(signed, clock())) if keeper.may_run_early(clock()) else None
-            at = await self._append(follower, with_outcome or signed, signed)
+            with follower.signal.running():
+                with_outcome = keeper.run_early(signed, clock())
+            at = await self._append(follower, with_outcome, signed)
             try:
                 await self._until(lambda: is_answered() or keeper.lineage != at["lineage"] or keeper.has(at["number"]), late="result_lost")
                 if not answers:  # the stream may have been in an earlier lineage

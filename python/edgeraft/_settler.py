@@ -53,7 +53,7 @@ class Settler:
             if not await self._signal.when(lambda: self.is_current and bool(keeper.to_settle(clock())), TICK_SECONDS):
                 continue
             try:
-                with self._signal.guard:
+                with self._signal.running():
                     oldest = keeper.ledger.open[:1]
                     self._sending = proposal = self._propose()
                     finding = keeper.notices.take_finding()
@@ -70,7 +70,7 @@ class Settler:
     async def part(self, remote: Remote) -> None:
         """Records what only this program knows, at its end. It needs no task of the program to be running."""
         keeper = self._keeper
-        with self._signal.guard:
+        with self._signal.running():
             keeper.is_ending = True
             ledger = keeper.ledger
             owed = self._sending if keeper.owes_outcome() else None

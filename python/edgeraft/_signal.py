@@ -1,15 +1,12 @@
 """A condition variable for threads or tasks, which an error can end."""
 from __future__ import annotations
 
-import _thread
-import queue
-import threading
-from typing import Any, Callable, TypeVar
+import contextlib
+from collections.abc import Iterator
+from typing import Any, Callable
 
-from ._http import Blocking
+from . import _interrupts
 from ._item import Error
-
-T = TypeVar("T")
 
 
 class Signal:
@@ -55,29 +52,11 @@ class Signal:
                     wakeup.set()
                     del self._waiting[wakeup]
 
-    def unsignalled(self, function: Callable[[], T]) -> T | None:
-        """Calls a function under the guard, and outside of a blocking program's main thread. A signal handler may raise an
-        exception anywhere in that thread, and a command would take it for its own. Returns None if no thread can start."""
-        outcome: queue.SimpleQueue[tuple[T | None, BaseException | None]] = queue.SimpleQueue()
-
-        def call() -> None:
-            try:
-                with self.guard:
-                    outcome.put((function(), None))
-            except BaseException as error:  # noqa: BLE001 - the caller gets it
-                outcome.put((None, error))
-
-        if not isinstance(self._io, Blocking) or threading.current_thread() is not threading.main_thread():
-            with self.guard:
-                return function()
-        try:
-            _thread.start_new_thread(call, ())
-        except RuntimeError:  # the program is ending
-            return None
-        result, failure = outcome.get()
-        if failure:
-            raise failure
-        return result
+    @contextlib.contextmanager
+    def running(self) -> Iterator[None]:
+        """Is the guard for code that may run commands."""
+        with _interrupts.deferred(), self.guard:
+            yield
 
     def _enlist(self, is_due: Callable[[], bool]) -> Any:
         wakeup = self._io.Wakeup()

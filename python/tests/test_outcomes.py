@@ -118,14 +118,13 @@ class TestOutcomes(OutcomeTest):
 
     def test_a_signal_handler_cuts_no_command_short(self):
         self.addCleanup(signal.signal, signal.SIGUSR1, signal.signal(signal.SIGUSR1, lambda *_: sys.exit()))
-        halves = "self.notes.append(1), signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1), [*range(10)], self.notes.append(2)"
+        halves = "self.notes.append(1), signal.raise_signal(signal.SIGUSR1), [*range(10)], self.notes.append(2)"
         with mock.patch("edgeraft._turns.HELP_SECONDS", 1000), self.replicate(Notes()) as notes:
             self.assertRaises(SystemExit, notes.answer, halves)
             self.assertEqual(notes.notes, [])
             number = self.by_curl("answer", halves)
             self.await_that(notes, lambda keeper: keeper.ledger.number >= number)
             self.assertRaises(SystemExit, edgeraft.stale(notes).count)
-            signal.signal(signal.SIGUSR1, signal.SIG_IGN)
             self.assertEqual(notes.notes, [1, 2])
 
     def test_ctrl_c_at_any_function_leaves_the_object_usable(self):
@@ -262,6 +261,18 @@ class TestLargeStates(OutcomeTest):
         child = f"import multiprocessing\ndef main():\n {blocking}\nchild = multiprocessing.get_context('fork').Process(target=main); child.start(); child.join()"
         drawn = list(map(self.run_program, [blocking, awaiting, child]))
         self.assertEqual((self.replicate(Notes(HUGE)).notes, self.unsure()), (drawn, ""))
+
+    def test_a_signal_ends_an_asyncio_program_in_order(self):
+        halves = "self.notes.append(1), signal.raise_signal(signal.SIGTERM), [*range(10)], self.notes.append(2)"
+        drawn = self.run_program(f"""import signal, sys
+signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+async def main():
+    stand_in = await edgeraft.connect_async().replicate(NAME, notes)
+    print(await stand_in.draw(4))
+    await stand_in.answer({halves!r})
+    print("not ended")
+asyncio.run(main())""")
+        self.assertEqual((self.replicate(Notes(HUGE)).notes, self.unsure()), ([drawn, 1, 2], ""))
 
     def test_an_asyncio_block_that_ends_records_its_outcome(self):
         async def use():

@@ -1,0 +1,45 @@
+"""Keeps signal handlers out of commands.
+
+Python runs a handler anywhere in the main thread, which has a blocking program's calls and all tasks of asyncio. A command
+would take the handler's exception for its own, and half of its changes would be stored.
+"""
+from __future__ import annotations
+
+import contextlib
+import signal
+import threading
+from collections.abc import Iterator
+from types import FrameType
+
+SIGNALS = sorted(map(int, signal.valid_signals()))
+
+
+@contextlib.contextmanager
+def deferred() -> Iterator[None]:
+    """Runs the handlers of the signals that arrive meanwhile at its end."""
+    numbers = SIGNALS if threading.current_thread() is threading.main_thread() else []
+    handlers = {number: handler for number in numbers if callable(handler := signal.getsignal(number))}
+    arrived: dict[int, FrameType | None] = {}
+    is_deferring = False
+
+    def note(number: int, frame: FrameType | None) -> None:
+        if is_deferring:
+            arrived[number] = frame
+        else:  # the handlers are being exchanged
+            handlers[number](number, frame)
+
+    try:
+        try:
+            for number in handlers:
+                signal.signal(number, note)
+        except ValueError:  # a server that embeds Python may call a thread the main one that gets no signals
+            handlers = {}
+        is_deferring = True
+        yield
+    finally:
+        is_deferring = False
+        with contextlib.ExitStack() as pending:  # it runs all, even if one raises an exception
+            for number, frame in arrived.items():
+                pending.callback(handlers[number], number, frame)
+            for number, handler in handlers.items():
+                signal.signal(number, handler)
