@@ -6,6 +6,7 @@ would take the handler's exception for its own, and half of its changes would be
 from __future__ import annotations
 
 import contextlib
+import os
 import signal
 import threading
 from collections.abc import Iterator
@@ -20,26 +21,25 @@ def deferred() -> Iterator[None]:
     numbers = SIGNALS if threading.current_thread() is threading.main_thread() else []
     handlers = {number: handler for number in numbers if callable(handler := signal.getsignal(number))}
     arrived: dict[int, FrameType | None] = {}
-    is_deferring = False
+    deferring = 0  # the process that does
 
     def note(number: int, frame: FrameType | None) -> None:
-        if is_deferring:
+        if deferring == os.getpid():
             arrived[number] = frame
-        else:  # the handlers are being exchanged
+        else:  # the handlers are being exchanged, or a command has forked
             handlers[number](number, frame)
 
     try:
-        try:
+        with contextlib.suppress(ValueError):  # a server that embeds Python may call a thread the main one that gets no signals
             for number in handlers:
                 signal.signal(number, note)
-        except ValueError:  # a server that embeds Python may call a thread the main one that gets no signals
-            handlers = {}
-        is_deferring = True
+        deferring = os.getpid()
         yield
     finally:
-        is_deferring = False
+        deferring = 0
         with contextlib.ExitStack() as pending:  # it runs all, even if one raises an exception
-            for number, frame in arrived.items():
+            for number, frame in reversed(arrived.items()):
                 pending.callback(handlers[number], number, frame)
             for number, handler in handlers.items():
-                signal.signal(number, handler)
+                if signal.getsignal(number) is note:  # or a command has set another one
+                    signal.signal(number, handler)

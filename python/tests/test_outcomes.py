@@ -14,6 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import edgeraft
+from edgeraft import _interrupts
 from edgeraft._agent import Agent
 from edgeraft._http import run
 from own_agent import PATIENCE, aside
@@ -126,6 +127,16 @@ class TestOutcomes(OutcomeTest):
             self.await_that(notes, lambda keeper: keeper.ledger.number >= number)
             self.assertRaises(SystemExit, edgeraft.stale(notes).count)
             self.assertEqual(notes.notes, [1, 2])
+
+    def test_a_command_may_set_a_handler_and_fork(self):
+        self.addCleanup(signal.signal, signal.SIGUSR1, signal.signal(signal.SIGUSR1, lambda *_: os._exit(7)))
+        with _interrupts.deferred():
+            child = self.fork()
+            if child == 0:
+                signal.raise_signal(signal.SIGUSR1)
+                os._exit(0)
+            signal.signal(signal.SIGUSR1, signal.SIG_IGN)
+        self.assertEqual((os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), signal.getsignal(signal.SIGUSR1)), (7, signal.SIG_IGN))
 
     def test_ctrl_c_at_any_function_leaves_the_object_usable(self):
         notes = self.replicate(Notes())
