@@ -300,6 +300,8 @@ class Keeper:
             runner.align(ledger.state)
             self._late_at = now + LATE_SECONDS
         runner.run_all(waiting)
+        if may_begin:  # so a stray change cannot get into the outcome, unless further calls come before it
+            runner.sample.try_encode()
         runner.shown = self._machine.target if runner.ahead else None
 
     def _take_claim(self, entry: bytes) -> None:

@@ -266,6 +266,13 @@ class TestLargeStates(OutcomeTest):
             drawn = [one.draw(4), one.draw(4), other.draw(4)]
         self.assertEqual((other.notes, self.unsure()), (drawn, ""))
 
+    def test_a_stray_change_after_a_single_call_is_not_stored(self):
+        original = Notes(HUGE)
+        with mock.patch("edgeraft._sample.SAMPLE_SHARE", 10**9), self.replicate(original) as notes:
+            notes.add([1])
+            original.notes[0][0] = 2
+        self.assertEqual(self.replicate(Notes(HUGE)).notes, [[1]])
+
     def test_a_program_that_ends_records_its_outcome(self):
         blocking = "print(edgeraft.connect().replicate(NAME, notes).draw(4))"
         awaiting = "async def main():\n print(await (await edgeraft.connect_async().replicate(NAME, notes)).draw(4))\nasyncio.run(main())"
