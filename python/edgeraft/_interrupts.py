@@ -18,7 +18,8 @@ SIGNALS = sorted(map(int, signal.valid_signals()))
 @contextlib.contextmanager
 def deferred() -> Iterator[None]:
     """Runs the handlers of the signals that arrive meanwhile at its end."""
-    numbers = SIGNALS if threading.current_thread() is threading.main_thread() else []
+    is_main = threading.get_ident() == threading.main_thread().ident  # current_thread would register a foreign thread for good
+    numbers = SIGNALS if is_main else []
     handlers = {number: handler for number in numbers if callable(handler := signal.getsignal(number))}
     arrived: dict[int, FrameType | None] = {}
     deferring = 0  # the process that does
