@@ -89,7 +89,7 @@ func TestPythonClient(t *testing.T) {
 			Args: append(python, "-X", "dev", "-W", "error", "-m", "unittest", "test_locks", "test_types", "test_objects", "test_edits", "test_reads", "test_outcomes", "test_blocks")})
 	}
 	for name, client := range clients {
-		if err := client.Wait(20 * time.Minute); err != nil {
+		if err := client.Wait(10 * time.Minute); err != nil {
 			t.Errorf("locks and objects with the Python %s: %v\n%s", name, err, client.Log())
 		}
 	}
