@@ -2,24 +2,28 @@ package integration
 
 import (
 	"os"
+	"strconv"
 	"testing"
 	"time"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-// cacheProbe keeps a database open. As it stops, it notes whether all of the file is in the page cache.
-const cacheProbe = `
+const probedBytes = 4_000_000
+
+// readProbe keeps a database open. As it stops, it notes how many bytes its card has read. A look at the page cache would
+// not do, because Linux may drop a page at any time.
+const readProbe = `
 import os, pathlib, signal, sqlite3, sys
 signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
 os.chdir(sys.argv[1])
 db = sqlite3.connect("db")
-db.executescript("create table if not exists t as select randomblob(4000000); pragma journal_mode=wal; select count(*) from t")
+db.executescript(f"create table if not exists t as select randomblob({sys.argv[2]}); pragma journal_mode=wal; select count(*) from t")
 pathlib.Path("open").touch()
 signal.sigwait([signal.SIGTERM])
-size = os.path.getsize("db")
-if os.preadv(os.open("db", os.O_RDONLY), [bytearray(size)], 0, os.RWF_NOWAIT) == size:
-    pathlib.Path("cached").touch()
+card = os.stat("db").st_dev
+sectors = pathlib.Path(f"/sys/dev/block/{os.major(card)}:{os.minor(card)}/stat").read_text().split()[2]
+pathlib.Path("read").write_text(str(512 * int(sectors)))
 `
 
 func TestMoveReadsTheDatabaseBeforeItStopsTheProgram(t *testing.T) {
@@ -31,7 +35,7 @@ func TestMoveReadsTheDatabaseBeforeItStopsTheProgram(t *testing.T) {
 	card := lab.NewCard(t, t.TempDir(), 256)
 	c.dirs[holder] = card.Dir
 	c.args = func(a *agent) []string {
-		return []string{"lock", "--restart", "--data", c.dirs[a], "app", "--", "python3", "-c", cacheProbe, c.dirs[a]}
+		return []string{"lock", "--restart", "--data", c.dirs[a], "app", "--", "python3", "-c", readProbe, c.dirs[a], strconv.Itoa(probedBytes)}
 	}
 	c.run(holder)
 	lab.Eventually(t, "the database is open", time.Minute, func() error {
@@ -41,10 +45,19 @@ func TestMoveReadsTheDatabaseBeforeItStopsTheProgram(t *testing.T) {
 	c.run(standby)
 	_, token := c.awaitHolder("app", 0, holder, standby)
 	card.DropCache()
-	card.Throttle(8e6) // or the probe's own read could be done in time
+	card.Throttle(8e6) // or a read that only begins with the stop could be done in time
+	before, _ := card.Counters()
 	holder.must("locks", "move", "app", standby.name())
 	c.awaitHolder("app", token, holder, standby)
-	if _, err := os.Stat(c.dirs[standby] + "/cached"); err != nil {
-		t.Errorf("the program was stopped before its database was read: %v", err)
+	noted, err := os.ReadFile(c.dirs[standby] + "/read")
+	if err != nil {
+		t.Fatal(err)
+	}
+	atStop, err := strconv.ParseInt(string(noted), 10, 64)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if atStop-before < probedBytes {
+		t.Errorf("the program was stopped after %d of the %d bytes of its database were read", atStop-before, probedBytes)
 	}
 }
