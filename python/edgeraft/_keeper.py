@@ -12,6 +12,7 @@ import random
 from typing import Any
 
 from . import _disputes, _seals, _turns
+from ._burst import Burst
 from ._checkpoints import Checkpoint
 from ._commands import NeedsTime
 from ._disputes import Verdict
@@ -45,6 +46,7 @@ class Keeper:
         self._senders = itertools.count(1)
         self.notices = Notices()
         self.runner = Runner(machine, self.notices)
+        self._burst = Burst(machine, self.runner, self.notices)
         self._answers: dict[str, Result | None] = {}  # for the callers that wait, by sender
         self.readers = 0  # that wait for the state
         self.is_replay = True
@@ -149,12 +151,12 @@ class Keeper:
         self.runner.sample.undo_stray_change(thorough=True)
         return Checkpoint(self.lineage, max(ledger.last_step, *reached), ledger.state.text)
 
-    def sign(self, entry: bytes, *, may_be_late: bool) -> tuple[str, bytes]:
+    def sign(self, entry: bytes) -> tuple[str, bytes]:
         """Makes an entry a step of this program, whose caller waits until `hang_up`. Returns its sender too."""
         sender = f"{self._program}.{next(self._senders):x}"
         self._answers[sender] = None
         self.has_called = True
-        is_late = may_be_late and not self.is_ending and self.ledger.state.text.size > LATE_BYTES
+        is_late = self.ledger.state.text.size > LATE_BYTES and not self.is_ending and self._burst.may_have(Step(0, NO_TIME, 0, entry))
         return sender, with_fields(entry, {"id": sender, "settles": Settles.SENDER_LATER if is_late else Settles.SENDER})
 
     def run_early(self, entry: bytes, now: float) -> bytes:
@@ -223,6 +225,8 @@ class Keeper:
         """Takes the result of `to_settle`. Raises Obstacle."""
         self._guessed = max([self._guessed, *(step.number for step in chosen if step.program == self._program)])
         self.ahead_at = now
+        if self.runner.shown is not None and not self.proposer.unstorable:
+            self._burst.check(self.ledger.state, is_last=self.is_ending)
         return self.proposer.propose(chosen, has_asked=has_asked)
 
     def owes_outcome(self) -> bool:
@@ -239,10 +243,13 @@ class Keeper:
 
     def run_open_steps(self) -> None:
         """Lets a stale read see the open steps whose senders have not waited for an outcome."""
-        if self.runner.shown is None:
+        runner = self.runner
+        steps = list(itertools.takewhile(lambda step: step.settles is not Settles.SENDER, self.ledger.open[len(runner.ahead):]))
+        if steps and runner.shown is None:
+            runner.sample.undo_stray_change(thorough=True)
             self.load()
-            waiting = self.ledger.open[len(self.runner.ahead):]
-            self.runner.run_all(list(itertools.takewhile(lambda step: step.settles is not Settles.SENDER, waiting)))
+            runner.run_all(steps)
+            runner.sample.try_encode()  # or a stray change would get into their outcome
 
     def look(self, name: str, look: Look, *, stale: bool) -> Any:
         """Reads the settled state. A stale read also shows the steps that have run ahead."""
@@ -295,14 +302,9 @@ class Keeper:
         waiting = ledger.open[len(runner.ahead):]
         if not ((may_begin or may_go_on) and all(map(self._is_late, waiting))):
             return
-        runner.sample.undo_stray_change(thorough=may_begin)
         if may_begin:
-            runner.align(ledger.state)
             self._late_at = now + LATE_SECONDS
-        runner.run_all(waiting)
-        if may_begin:  # so a stray change cannot get into the outcome, unless further calls come before it
-            runner.sample.try_encode()
-        runner.shown = self._machine.target if runner.ahead else None
+        self._burst.run(ledger.state, waiting)
 
     def _take_claim(self, entry: bytes) -> None:
         ledger = self.ledger

@@ -34,9 +34,6 @@ class Outline:
         state.update(self._values)
         return replaced
 
-    def resized(self, state: dict[str, Any]) -> list[str]:
-        return [name for name, mark in self._mark(state).items() if mark != self._marks.get(name)]
-
     @staticmethod
     def _mark(state: dict[str, Any]) -> dict[str, tuple[int, int]]:
         return {name: (id(value), len(value) if type(value) in GROWING else 0) for name, value in state.items()}

@@ -196,7 +196,7 @@ class Replica:
             return bool(answer)
 
         with follower.signal.guard:
-            sender, signed = keeper.sign(entry, may_be_late=entry != LOAD)
+            sender, signed = keeper.sign(entry)
         try:
             with follower.signal.running():
                 with_outcome = keeper.run_early(signed, clock())

@@ -32,7 +32,7 @@ class Attempt(NamedTuple):
 class Runner:
     def __init__(self, machine: Machine, notices: Notices) -> None:
         self._machine = machine
-        self.sample = Sample(machine, notices)
+        self.sample = Sample(machine)
         self.reads = Reads(machine, self.sample, notices)
         self._base: State | None = None  # to which the object was aligned, if it has run only `ahead` since
         self.ahead: dict[Step, Result] = {}  # the oldest open steps, which have run from the ledger's state
@@ -91,8 +91,6 @@ class Runner:
         with contextlib.suppress(Lacking):
             for step in steps:
                 self.run(step)
-        if steps and self.sample.is_affordable():
-            self.sample.try_encode()
 
     def conclude(self, before: Text, steps: list[Step]) -> tuple[Outcome, Text]:
         """Returns the outcome of the last steps that have run, and the state after them. Raises StateError."""

@@ -10,7 +10,6 @@ from ._item import StateError
 from ._lease import clock
 from ._machine import Machine
 from ._meaning import SMALL_BYTES, Outline
-from ._notices import Notices
 
 SAMPLE_SHARE = 50  # a large state gets one part in so many of the time for checks
 SAVED_SECONDS = 10  # of which the share may be spent at once, so that a short burst is checked whole
@@ -21,9 +20,8 @@ log = logging.getLogger("edgeraft")
 class Sample:
     """A small state is checked whole each time. A large one is as time allows, and otherwise by its outline."""
 
-    def __init__(self, machine: Machine, notices: Notices) -> None:
+    def __init__(self, machine: Machine) -> None:
         self._machine = machine
-        self._notices = notices
         self.data: bytes | None = None  # the encoded state, if it has been encoded since the last command
         self.is_small = True
         self._stray = ""  # a change that was undone, and of which no caller has heard yet
@@ -62,7 +60,9 @@ class Sample:
     def undo_stray_change(self, *, thorough: bool = False) -> None:
         machine = self._machine
         if self.data is None:
-            self._undo_by_outline()
+            if self._outline and not self.fits_outline():
+                self._note_stray(self._outline.put_back(vars(machine.target)))
+                self.mark()
             return
         if self.fits_outline() and not (thorough or self.is_affordable()):
             return
@@ -86,16 +86,6 @@ class Sample:
         finally:
             now = clock()
             self._next_at = min(max(self._next_at, now - SAVED_SECONDS), now) + SAMPLE_SHARE * (time.thread_time() - began)
-
-    def _undo_by_outline(self) -> None:
-        if self._outline is None or self.fits_outline():
-            return
-        state = vars(self._machine.target)
-        self._note_stray(self._outline.put_back(state))
-        if resized := self._outline.resized(state):
-            self._notices.report(f"code outside of a command has changed {', '.join(resized)} before the outcome of a command on a large state, "
-                                 "and that change is kept; give each method that changes the state @edgeraft.command")
-        self.mark()
 
     def _note_stray(self, attributes: list[str]) -> None:
         if changed := [name for name in attributes if not self._machine.is_cache(name)]:

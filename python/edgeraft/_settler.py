@@ -80,6 +80,8 @@ class Settler:
             last = Checkpoint(keeper.lineage, *(owed.ends[0] if owed else (ledger.settled, ledger.state.text)))
             is_unstored = keeper.has_called and (owed or ledger.last_step > keeper.compared)
             keeper.has_called = False
+            finding = keeper.notices.take_finding()
+        await remote.report_unsure(finding)
         if owed:
             try:
                 await self._append(remote, owed)

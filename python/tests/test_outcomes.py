@@ -266,12 +266,49 @@ class TestLargeStates(OutcomeTest):
             drawn = [one.draw(4), one.draw(4), other.draw(4)]
         self.assertEqual((other.notes, self.unsure()), (drawn, ""))
 
-    def test_a_stray_change_after_a_single_call_is_not_stored(self):
+    def test_a_stray_change_after_a_first_call_is_not_stored(self):
         original = Notes(HUGE)
         with mock.patch("edgeraft._sample.SAMPLE_SHARE", 10**9), self.replicate(original) as notes:
             notes.add([1])
             original.notes[0][0] = 2
         self.assertEqual(self.replicate(Notes(HUGE)).notes, [[1]])
+
+    def settle(self, notes):
+        self.by_curl("answer", "0")
+        notes.count()
+        self.await_that(notes, lambda keeper: not keeper.ledger.open)
+
+    @mock.patch("edgeraft._sample.SAMPLE_SHARE", 10**9)
+    def test_a_stray_change_between_unchecked_calls_is_a_finding_and_ends_them(self):
+        original = Notes(HUGE)
+        with self.replicate(original) as notes:
+            for _ in range(2):
+                notes.add([1])
+                notes.add([1])
+                self.settle(notes)
+            self.assertEqual(self.unsure(), "")
+            notes.add([1])
+            original.notes[0][0] = 2
+            notes.add([1])
+            notes.answer("'a command that has not repeated yet'")
+            self.settle(notes)
+            self.assertIn("do not explain the state", self.unsure())
+            notes.add([1])
+            original.notes[1][0] = 3
+            self.fails("state_changed", notes.add, [1])
+        self.assertEqual(self.replicate(Notes(HUGE)).notes, [[2]] + [[1]] * 7)
+
+    @mock.patch("edgeraft._sample.SAMPLE_SHARE", 10**9)
+    def test_a_command_that_does_not_repeat_is_no_finding_and_waits_for_its_outcome(self):
+        with self.killed(), self.replicate(Notes(HUGE)) as notes:
+            notes.add("a")
+            self.settle(notes)
+            drawn = [notes.add("b") and "b", notes.draw(4)]
+            self.settle(notes)
+            drawn += [notes.draw(4), notes.draw(4)]
+            self.settle(notes)
+            drawn.append(notes.draw(4))
+        self.assertEqual((self.replicate(Notes(HUGE)).notes, self.unsure()), (["a", *drawn], ""))
 
     def test_a_program_that_ends_records_its_outcome(self):
         blocking = "print(edgeraft.connect().replicate(NAME, notes).draw(4))"

@@ -3,6 +3,7 @@
 The judge: whatever a caller, a hook or a linearizable read has seen is in the final state, and each call gets its answer.
 """
 import hashlib
+import json
 import os
 import random
 import unittest
@@ -10,7 +11,7 @@ from unittest import mock
 
 import common  # noqa: F401 - it silences the log
 import edgeraft
-from edgeraft import _keeper
+from edgeraft import _keeper, _sample
 from edgeraft._disputes import Verdict
 from edgeraft._entries import encode_outcomes
 from edgeraft._keeper import Keeper
@@ -19,6 +20,7 @@ from edgeraft._machine import Machine
 from edgeraft._text import Text
 
 SEEDS = int(os.environ.get("EDGERAFT_TEST_SEEDS", "25"))
+STRAY = -1
 
 
 class Journal:
@@ -85,14 +87,14 @@ class Program:
             for place, step in enumerate(review.steps):
                 if self.has_hook and step.name:
                     self.world.see(review.result(place))
-                    self.world.seen += keeper.look("lines", lambda journal: [list(line) for line in journal.lines[-1:]], stale=False)
+                    self.world.seen += self.look(slice(-1, None), stale=False)
             review = None
         self.checkpoint = keeper.due_checkpoint() or self.checkpoint
-        self.world.findings += bool(keeper.notices.take_finding())
+        self.world.findings += filter(None, [keeper.notices.take_finding()])
 
     def call(self):
         if len(self.calls) < 3 and not self.world.is_calm:
-            sender, entry = self.keeper.sign(self.world.entry(self.machine), may_be_late=True)
+            sender, entry = self.keeper.sign(self.world.entry(self.machine))
             self.calls[sender] = self.keeper.run_early(entry, self.world.now)
 
     def commit(self):
@@ -104,7 +106,7 @@ class Program:
     def answer(self):
         for sender in list(self.calls):
             if answer := self.keeper.answer(sender):
-                assert answer[1] is None, answer
+                assert answer[1] is None or (self.world.has_strays and answer[1].code == "state_changed"), answer
                 self.world.see(answer[0])
             if answer or (self.world.has_strangers and self.is_covered(sender)):
                 self.keeper.hang_up(sender)
@@ -119,15 +121,26 @@ class Program:
             self.sent = self.world.append(self.entries.pop(0))
         elif keeper.ledger.number >= self.sent and (chosen := keeper.to_settle(self.world.now)):
             proposal = keeper.propose(chosen, self.world.now, has_asked=True)
-            self.world.findings += bool(keeper.notices.take_finding())
+            self.world.findings += filter(None, [keeper.notices.take_finding()])
             self.entries = encode_outcomes(proposal.outcomes, proposal.last, os.urandom(8).hex(), self.world.rng.choice([300, 60_000]))
 
     def read(self):
         is_linearizable = self.keeper.has(len(self.world.log)) and self.keeper.compared == self.world.checkpoint[0]
         if not is_linearizable:
             self.keeper.run_open_steps()
-        lines = self.keeper.look("lines", lambda journal: [list(line) for line in journal.lines], stale=not is_linearizable)
-        self.world.seen += lines * is_linearizable
+        self.world.seen += self.look(slice(None), stale=not is_linearizable) * is_linearizable
+
+    def look(self, part, *, stale):
+        try:
+            return self.keeper.look("lines", lambda journal: [list(line) for line in journal.lines[part]], stale=stale)
+        except edgeraft.StateError:
+            assert self.world.has_strays
+            return []
+
+    def stray(self):
+        """Changes the object as no outline shows."""
+        if self.world.has_strays and self.target.lines:
+            self.target.lines[0][1] = STRAY
 
     def store(self):
         if self.checkpoint:
@@ -136,8 +149,9 @@ class Program:
 
 
 class World:
-    def __init__(self, seed, *, has_strangers):
+    def __init__(self, seed, *, has_strangers=False, has_strays=False):
         self.rng = rng = random.Random(seed)
+        self.has_strays = has_strays
         self.has_strangers = has_strangers  # which store the state that their own runs have made, as earlier modules do
         self.is_random = rng.random() < 0.6
         Journal.draw = lambda: rng.randrange(1000) if self.is_random else 0
@@ -148,7 +162,7 @@ class World:
         self.names = 0
         self.seen = []
         self.lost = 0  # results
-        self.findings = 0
+        self.findings = []
         self.is_calm = False
         self.programs = [Program(self) for _ in range(rng.choice([1, 2, 4]))]
 
@@ -184,8 +198,8 @@ class World:
         rng = self.rng
         self.now += rng.expovariate(1 / pace)
         program = rng.choice(self.programs)
-        actions = program.receive, program.call, program.commit, program.answer, program.propose, program.read, program.store
-        rng.choices(actions, [10, 1, 3, 3, 5, 1, 1])[0]()
+        actions = program.receive, program.call, program.commit, program.answer, program.propose, program.read, program.store, program.stray
+        rng.choices(actions, [10, 1, 3, 3, 5, 1, 1, 0.2])[0]()
 
     def run(self):
         rng = self.rng
@@ -242,12 +256,26 @@ class TestSimulation(unittest.TestCase):
         with mock.patch.object(_keeper, "LATE_BYTES", 60):
             self.assertGreater(self.changes(may_differ=True), 0)
 
+    @mock.patch.object(_keeper, "LATE_BYTES", 0)
+    @mock.patch.object(_sample.Sample, "is_affordable", lambda sample: False)
+    def test_a_stray_change_is_stored_only_with_a_finding(self):
+        stored = 0
+        for seed in range(2 * SEEDS):
+            with self.subTest(seed=seed), mock.patch.object(_keeper, "random", random.Random(seed)):
+                world = World(seed, has_strays=True)
+                world.run()
+                lines = json.loads(world.programs[0].keeper.ledger.state.text.data)["lines"]
+                if STRAY in [line[1] for line in lines]:
+                    self.assertIn("do not explain the state", " ".join(world.findings))
+                    stored += 1
+        self.assertGreater(stored, 0)
+
     def test_the_checkpoint_of_an_earlier_module_changes_a_result_only_with_a_finding(self):
         self.assertGreater(self.changes(has_strangers=True, may_differ=True), 0)
 
     def test_a_late_call_in_a_backup_is_a_finding_also_for_its_own_program(self):
         with mock.patch.object(_keeper, "LATE_BYTES", 0):
-            world = World(1, has_strangers=False)
+            world = World(1)
             program = world.programs[0]
             while not world.seen:
                 world.now += 0.01
@@ -259,7 +287,7 @@ class TestSimulation(unittest.TestCase):
                 world.now += 0.1
                 program.receive()
                 program.propose()
-        self.assertEqual((world.findings, program.keeper.ledger.open), (1, []))
+        self.assertEqual((len(world.findings), program.keeper.ledger.open), (1, []))
 
 
 if __name__ == "__main__":
