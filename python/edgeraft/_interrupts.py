@@ -1,4 +1,4 @@
-"""Keeps signal handlers out of commands.
+"""Keeps signal handlers out of commands, and the children of commands out of the module.
 
 Python runs a handler anywhere in the main thread, which has a blocking program's calls and all tasks of asyncio. A command
 would take the handler's exception for its own, and half of its changes would be stored.
@@ -8,7 +8,9 @@ from __future__ import annotations
 import contextlib
 import os
 import signal
+import sys
 import threading
+import traceback
 from collections.abc import Iterator
 from types import FrameType
 
@@ -44,3 +46,28 @@ def deferred() -> Iterator[None]:
             for number, handler in handlers.items():
                 if signal.getsignal(number) is note:  # or a command has set another one
                     signal.signal(number, handler)
+
+
+@contextlib.contextmanager
+def ending_children() -> Iterator[None]:
+    """Ends a process that a command has forked when it leaves the command, or it would commit the call too."""
+    parent = os.getpid()
+    failure: BaseException = SystemExit()
+    try:
+        yield
+    except BaseException as error:
+        failure = error
+        raise
+    finally:
+        if os.getpid() != parent:
+            _exit(failure)
+
+
+def _exit(failure: BaseException) -> None:
+    status = failure.code or 0 if isinstance(failure, SystemExit) else None
+    try:
+        if not isinstance(status, int):
+            traceback.print_exception(None, failure, failure.__traceback__)
+        sys.stdout.flush()
+    finally:
+        os._exit(status if isinstance(status, int) else 1)
