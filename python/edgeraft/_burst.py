@@ -31,6 +31,7 @@ class Burst:
         self._notices = notices
         self._haste = Haste.NONE
         self._repeats: dict[str, bool] = {}  # by the name of a command, once that is known
+        self._waypoints: dict[Step, bytes | None] = {}  # the state after the first call of each command
         self._copy: object = None
         self._copy_data: bytes | None = None
         self._copy_blocks = Blocks(machine.codec)
@@ -48,37 +49,46 @@ class Burst:
         if not runner.ahead:
             runner.align(before)
             self._haste = Haste.NONE
+            self._waypoints = {}
+        has_new_command = not have_repeated and not {step.name for step in steps} <= {step.name for step in runner.ahead}
         runner.run_all(steps)
         has_time = runner.sample.is_affordable()
         if not has_time:
             self._haste = Haste.UNCHECKED if have_repeated else Haste.CHECKED_WITHOUT_TIME
         if has_time or not have_repeated:
             runner.sample.try_encode()
+        if has_new_command:  # a later call may overwrite what it has read from a clock
+            self._waypoints[steps[-1]] = runner.sample.data
         runner.shown = self._machine.target if runner.ahead else None
 
     def check(self, before: State, *, is_last: bool) -> None:
         """Is called before the outcome is made."""
-        machine = self._machine
         if self._haste is Haste.NONE or (is_last and self._haste is not Haste.UNCHECKED):
             return
         self._runner.sample.undo_stray_change(thorough=True)
-        shown = self._runner.sample.try_encode()
         steps = list(self._runner.ahead)
-        self._copy_data = data = self._run_on_copy(before, steps)
-        repeats = data is not None and (data == shown or all(map(machine.is_cache, machine.changes(data))))
+        repeats = self._run_on_copy(before, steps)
         self._repeats.update((step.name, repeats) for step in steps)
         if self._haste is Haste.UNCHECKED and not repeats:
             self._notices.report(f"the commands {steps[0].number} to {steps[-1].number} do not explain the state: code outside of a command has "
                                  "changed it, or a command depends on something else at times. The state is stored as callers saw it")
         self._haste = Haste.NONE
 
-    def _run_on_copy(self, before: State, steps: list[Step]) -> bytes | None:
+    def _run_on_copy(self, before: State, steps: list[Step]) -> bool:
+        """Returns whether the copy has done the same as the object. What reads have cached does not count."""
         machine = self._machine
         if self._copy_data != before.text.data:
             self._copy = machine.copy(before)
+        self._copy_data = None
         for step in steps:
             machine.run(self._copy, step)
+            if step in self._waypoints and self._encode_copy() != self._waypoints[step]:
+                return False
+        self._copy_data = data = self._encode_copy()
+        return data is not None and (data == self._runner.sample.try_encode() or all(map(machine.is_cache, machine.changes(data))))
+
+    def _encode_copy(self) -> bytes | None:
         try:
-            return self._copy_blocks.encode(machine.state(self._copy))
+            return self._copy_blocks.encode(self._machine.state(self._copy))
         except TypeError:
             return None

@@ -16,7 +16,18 @@ from ._burst import Burst
 from ._checkpoints import Checkpoint
 from ._commands import NeedsTime
 from ._disputes import Verdict
-from ._entries import NO_TIME, PART, REQUEST, SEAL, Settles, Step, inline, with_fields
+from ._entries import (
+    FAREWELL,
+    NO_TIME,
+    PART,
+    REQUEST,
+    SEAL,
+    Settles,
+    Step,
+    inline,
+    parse_farewell,
+    with_fields,
+)
 from ._item import StateError
 from ._ledger import Batch, Ledger, State
 from ._machine import Lacking, Machine
@@ -48,6 +59,7 @@ class Keeper:
         self.runner = Runner(machine, self.notices)
         self._burst = Burst(machine, self.runner, self.notices)
         self._answers: dict[str, Result | None] = {}  # for the callers that wait, by sender
+        self._has_given_up = False  # a caller has hung up without an answer
         self.readers = 0  # that wait for the state
         self.is_replay = True
         self.is_ending = False  # no further call may return before its outcome
@@ -127,6 +139,8 @@ class Keeper:
             log.warning("command %d is no call of a method, and changes nothing", step.number)
         if data.startswith(SEAL) or (step and _seals.is_from_earlier_module(step)):
             self._take_claim(data)
+        if program := parse_farewell(data):
+            self.proposer.ended.append(program)
 
     def note_life(self, now: float) -> None:
         """Gives the sender of the oldest open step its whole time again."""
@@ -200,9 +214,10 @@ class Keeper:
         stray = runner.sample.take_stray()
         return result, problem or (StateError("state_changed", stray) if stray else None)
 
-    def hang_up(self, sender: str) -> None:
+    def hang_up(self, sender: str, *, is_answered: bool) -> None:
         """Takes note that a caller waits no longer. If its step arrives all the same, this program settles it."""
         del self._answers[sender]
+        self._has_given_up = self._has_given_up or not is_answered
         if self.early == sender:
             self.runner.forget(sender)
             self.early = ""
@@ -232,6 +247,12 @@ class Keeper:
     def owes_outcome(self) -> bool:
         """Returns whether a call of this program may have returned, and is still open."""
         return any(map(self._is_late, self.ledger.open[:1]))
+
+    def farewell(self) -> bytes | None:
+        """Returns the entry that follows the last outcome of a program whose late calls may stay open."""
+        has_unanswered = self._answers or self._has_given_up
+        is_due = has_unanswered and self.ledger.state.text.size > LATE_BYTES and not self.proposer.unstorable
+        return FAREWELL % self._program.encode() if is_due else None
 
     def has(self, number: int) -> bool:
         """Returns whether `look` shows all steps up to a number."""

@@ -1,6 +1,7 @@
 """Makes the outcomes that a program offers. No I/O happens here."""
 from __future__ import annotations
 
+from collections import deque
 from itertools import groupby
 from typing import NamedTuple
 
@@ -18,6 +19,7 @@ from ._text import Text
 # Steps get single outcomes while they are so few, and their states have so many bytes together.
 SINGLE_STEPS = 64
 SINGLE_BYTES = 1 << 20
+MAX_ENDED = 64
 NO_CLAIM = Claim(0, "", [], is_witness=True)
 
 
@@ -52,6 +54,7 @@ class Proposer:
         self._program = program
         self._accepted = accepted
         self._claim = NO_CLAIM  # the newest one about open steps
+        self.ended: deque[str] = deque(maxlen=MAX_ENDED)  # the last programs that have said farewell
         self.unstorable: StateError | None = None  # why the steps that have run stay open, until a later one repairs the state
 
     def note_claim(self, claim: Claim) -> None:
@@ -156,7 +159,7 @@ class Proposer:
 
     def _report_reruns(self, steps: list[Step]) -> None:
         """Tells of steps whose callers may have seen the outcome of another run."""
-        late = next((step for step in steps if step.settles is Settles.SENDER_LATER and step.program != self._program), None)
+        late = next((step for step in steps if step.settles is Settles.SENDER_LATER and step.program not in (self._program, *self.ended)), None)
         if seen := late or next((step for step in steps if self._is_unsealed(step)), None):
             caller = "has not recorded its outcome in time" if late else "has an earlier module, and has left no checksum"
             self._notices.report(f"the program that called command {seen.number}, {seen.name}, {caller}. So this one has run the commands from "

@@ -210,7 +210,7 @@ class Replica:
                 raise Error(code, f"{error.message}; the command was committed as number {at['number']}") from None
         finally:
             with follower.signal.guard:
-                keeper.hang_up(sender)
+                keeper.hang_up(sender, is_answered=bool(answers))
             if not answers:  # a read may wait for the step
                 follower.signal.wake()
         if not answers:

@@ -79,6 +79,7 @@ class Settler:
             owed = owed if owed and self._is_open(owed) else None
             last = Checkpoint(keeper.lineage, *(owed.ends[0] if owed else (ledger.settled, ledger.state.text)))
             is_unstored = keeper.has_called and (owed or ledger.last_step > keeper.compared)
+            farewell = keeper.farewell() if keeper.has_called else None
             keeper.has_called = False
             finding = keeper.notices.take_finding()
         await remote.report_unsure(finding)
@@ -89,6 +90,8 @@ class Settler:
                 if error.code not in NO_ROOM:
                     raise
                 await store(remote, last)
+        if farewell:
+            await remote.append_note(farewell)
         if is_unstored:
             await self._hand_over(remote, last)
 

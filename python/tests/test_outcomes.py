@@ -138,6 +138,14 @@ class TestOutcomes(OutcomeTest):
             signal.signal(signal.SIGUSR1, signal.SIG_IGN)
         self.assertEqual((os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), signal.getsignal(signal.SIGUSR1)), (7, signal.SIG_IGN))
 
+    def test_a_child_that_leaves_a_command_ends(self):
+        notes = self.replicate(Notes())
+        for end, status in ("None", 0), ("sys.exit(7)", 7), ("1 / 0", 1):
+            with mock.patch.dict(globals(), fork=self.fork), mock.patch("traceback.print_exception"):
+                found = notes.answer(f"self.notes.append('parent') or os.waitpid(child, 0)[1] if (child := fork()) else self.notes.append('child') or {end}")
+            self.assertEqual(os.waitstatus_to_exitcode(found), status)
+        self.assertEqual(notes.notes, ["parent"] * 3)
+
     def test_ctrl_c_at_any_function_leaves_the_object_usable(self):
         notes = self.replicate(Notes())
         left = 0
@@ -309,6 +317,26 @@ class TestLargeStates(OutcomeTest):
             self.settle(notes)
             drawn.append(notes.draw(4))
         self.assertEqual((self.replicate(Notes(HUGE)).notes, self.unsure()), (["a", *drawn], ""))
+
+    @mock.patch("edgeraft._sample.SAMPLE_SHARE", 10**9)
+    def test_a_coarse_clock_is_no_finding(self):
+        clock = [0]
+        with mock.patch.dict(globals(), clock=clock), self.replicate(Notes(HUGE)) as notes:
+            for ticks in [1, 0], [0, 1]:
+                for tick in ticks:
+                    notes.answer("setattr(self, 'notes', clock[:])")
+                    clock[0] += tick
+                self.settle(notes)
+        self.assertEqual(self.unsure(), "")
+
+    def test_a_call_that_has_not_returned_at_the_end_is_no_finding(self):
+        with self.replicate(Notes(HUGE)) as notes:
+            drawn = notes.draw(4)
+            keeper = notes._edgeraft.replica._follower.keeper
+            _, in_flight = keeper.sign(b'{"call":"add","args":["a"]}')
+        self.ask("POST", "/append", in_flight)
+        with mock.patch("edgeraft._turns.DEAD_SECONDS", 0):
+            self.assertEqual((self.replicate(Notes(HUGE)).notes, self.unsure()), ([drawn, "a"], ""))
 
     def test_a_program_that_ends_records_its_outcome(self):
         blocking = "print(edgeraft.connect().replicate(NAME, notes).draw(4))"

@@ -109,7 +109,7 @@ class Program:
                 assert answer[1] is None or (self.world.has_strays and answer[1].code == "state_changed"), answer
                 self.world.see(answer[0])
             if answer or (self.world.has_strangers and self.is_covered(sender)):
-                self.keeper.hang_up(sender)
+                self.keeper.hang_up(sender, is_answered=bool(answer))
                 del self.calls[sender]
 
     def is_covered(self, sender):
@@ -120,9 +120,12 @@ class Program:
         if self.entries:
             self.sent = self.world.append(self.entries.pop(0))
         elif keeper.ledger.number >= self.sent and (chosen := keeper.to_settle(self.world.now)):
-            proposal = keeper.propose(chosen, self.world.now, has_asked=True)
-            self.world.findings += filter(None, [keeper.notices.take_finding()])
-            self.entries = encode_outcomes(proposal.outcomes, proposal.last, os.urandom(8).hex(), self.world.rng.choice([300, 60_000]))
+            self.offer(chosen)
+
+    def offer(self, chosen):
+        proposal = self.keeper.propose(chosen, self.world.now, has_asked=True)
+        self.world.findings += filter(None, [self.keeper.notices.take_finding()])
+        self.entries += encode_outcomes(proposal.outcomes, proposal.last, os.urandom(8).hex(), self.world.rng.choice([300, 60_000]))
 
     def read(self):
         is_linearizable = self.keeper.has(len(self.world.log)) and self.keeper.compared == self.world.checkpoint[0]
@@ -141,6 +144,16 @@ class Program:
         """Changes the object as no outline shows."""
         if self.world.has_strays and self.target.lines:
             self.target.lines[0][1] = STRAY
+
+    def part(self):
+        """Ends in order, as the settler does. Calls that are on their way may arrive later."""
+        keeper = self.keeper
+        keeper.is_ending = True
+        if keeper.runner.shown is not None:
+            self.offer(list(keeper.runner.ahead))
+        for entry in filter(None, [*self.entries, keeper.farewell()]):
+            self.world.append(entry)
+        self.commit()
 
     def store(self):
         if self.checkpoint:
@@ -209,6 +222,9 @@ class World:
             self.step(pace)
             if rng.random() < deaths:
                 self.programs[rng.randrange(len(self.programs))] = Program(self)
+            if rng.random() < 0.005:
+                self.programs.pop(rng.randrange(len(self.programs))).part()
+                self.programs.append(Program(self))
             if rng.random() < 0.01:
                 self.append(self.entry(self.programs[0].machine))
             if self.has_strangers and rng.random() < 0.005:
