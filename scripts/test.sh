@@ -28,8 +28,9 @@ long_tests='AgainstAModel|SnapshotRoundTrip|FlippedBits|RandomPages|RandomSaves|
 long_tests+='|Inspect(AgreesWithOpen|While|Damage)|WeeksWithoutAWrongAlarm|SlowCallersOnTheRouteTable'
 long_tests+='|ProposalsInFlightLeaveTheReserve|OnlyBadJobsAreSetAside'
 long_tests+='|^TestSQLite$|^TestRandomChanges$|^TestPowerCuts$|FirstCopyResumes|FullDiskAndIdle'
-long_tests+='|RenameCostsNoContent|OnlyTheTailOfALogIsRead|EndOfADatabaseCostsItsLastPages'
+long_tests+='|RenameCostsNoContent|OnlyTheTailOfALogIsSent|DatabaseIsReadWholeOnlyAtItsEnd'
 long_tests+='|^TestSimulation$|OutlastsCrashLoop|OutlastsLargeRewrite|RestoreOfLargeDeletion|FailoversDoNotUseUpCard|DamageUnderRunningProgram'
+long_tests+='|TemporaryFiles.*WayBack|SmallCardBorrowsTheOldFiles|PointsOutlastFailoverAndRewrite|PowerCutWhileTheTrashMoves'
 
 # Go's cache of results does not see the programs that a test builds or starts. Vet is a step.
 go_test() { go test -count=1 -vet=off -timeout 40m "$@"; }
