@@ -12,7 +12,7 @@ import sys
 import threading
 import traceback
 from collections.abc import Iterator
-from types import FrameType
+from types import FrameType, TracebackType
 
 SIGNALS = sorted(map(int, signal.valid_signals()))
 
@@ -48,26 +48,20 @@ def deferred() -> Iterator[None]:
                     signal.signal(number, handler)
 
 
-@contextlib.contextmanager
-def ending_children() -> Iterator[None]:
+class EndingChildren:
     """Ends a process that a command has forked when it leaves the command, or it would commit the call too."""
-    parent = os.getpid()
-    failure: BaseException = SystemExit()
-    try:
-        yield
-    except BaseException as error:
-        failure = error
-        raise
-    finally:
-        if os.getpid() != parent:
-            _exit(failure)
 
+    def __enter__(self) -> None:
+        self._parent = os.getpid()
 
-def _exit(failure: BaseException) -> None:
-    status = failure.code or 0 if isinstance(failure, SystemExit) else None
-    try:
-        if not isinstance(status, int):
-            traceback.print_exception(None, failure, failure.__traceback__)
-        sys.stdout.flush()
-    finally:
-        os._exit(status if isinstance(status, int) else 1)
+    def __exit__(self, kind: object, failure: BaseException | None, trace: TracebackType | None) -> None:
+        if os.getpid() == self._parent:
+            return
+        status = failure.code if isinstance(failure, SystemExit) else failure
+        try:
+            if not isinstance(status, (int, type(None))):
+                status = 1
+                traceback.print_exception(None, failure, trace)
+            sys.stdout.flush()
+        finally:
+            os._exit(status if isinstance(status, int) else 0)

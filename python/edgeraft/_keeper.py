@@ -252,7 +252,7 @@ class Keeper:
         """Returns the entry that follows the last outcome of a program whose late calls may stay open."""
         has_unanswered = self._answers or self._has_given_up
         is_due = has_unanswered and self.ledger.state.text.size > LATE_BYTES and not self.proposer.unstorable
-        return FAREWELL % self._program.encode() if is_due else None
+        return b'%s"%s"}' % (FAREWELL, self._program.encode()) if is_due else None
 
     def has(self, number: int) -> bool:
         """Returns whether `look` shows all steps up to a number."""

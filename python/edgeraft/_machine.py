@@ -25,7 +25,7 @@ from ._commands import (
 )
 from ._entries import Step
 from ._hazards import Hazards, hazards_of
-from ._interrupts import ending_children
+from ._interrupts import EndingChildren
 from ._item import Error, StateError
 from ._ledger import MAX_STATE_BYTES, State
 from ._meaning import differing, has_cache_name, meaning, put_back
@@ -169,7 +169,7 @@ class Machine:
         for upgrade in self._upgrades:
             if 0 < step.version < upgrade.version <= step.switches_to:
                 try:
-                    with _applying(upgrade.version, step.time_ms), ending_children():
+                    with _applying(upgrade.version, step.time_ms), EndingChildren():
                         upgrade.method(target)
                 except Exception as error:
                     raise Error("upgrade_failed", f"{upgrade.method.__name__} raised {error!r}; correct it, and start again") from error
@@ -187,7 +187,7 @@ class Machine:
             raise Lacking(f"command {step.number}, {call.name}, cannot be read: {error}") from error
         with _applying(step.version, step.time_ms):
             try:
-                with ending_children():
+                with EndingChildren():
                     value = method(target, *args, **kwargs)
             except MemoryError:
                 raise  # other devices may have enough
