@@ -118,6 +118,41 @@ func TestOnlyAPersonEndsTheReportOfALostChange(t *testing.T) {
 	}
 }
 
+func TestOnlyACheckpointWithoutARecordIsReported(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	_, err := p.socket.OpenObject(s.ctx, "o", "", 1)
+	s.check(err)
+	add := func() api.Position {
+		at, err := p.socket.Append(s.ctx, "o", 1, []byte("command"))
+		s.check(err)
+		return at.Position
+	}
+	record := func(at api.Position, state, reason string) (isReported bool) {
+		target := fmt.Sprintf("/v1/objects/o/checked?lineage=%s&number=%d&sha256=%x", at.Lineage, at.Number, sha256.Sum256([]byte(state)))
+		answer := p.send("PUT", target, []byte(reason))
+		if !strings.Contains(answer, at.Lineage) {
+			t.Fatal(answer)
+		}
+		return strings.Contains(answer, `"unsure"`)
+	}
+	at := add()
+	s.check(p.socket.StoreCheckpoint(s.ctx, "o", at, []byte("one")))
+	if record(at, "one", "the first record") {
+		t.Error("an object without records is reported")
+	}
+	for range 40 {
+		at = add()
+		if record(at, "not stored", "further records") {
+			t.Fatal("the record of the present checkpoint has made room for others")
+		}
+	}
+	s.check(p.socket.StoreCheckpoint(s.ctx, "o", at, []byte("another state")))
+	if !record(at, "another state", "it has escaped") {
+		t.Error("another state at the number of a record is not reported")
+	}
+}
+
 func TestBadCallsOfAWriterChangeNothing(t *testing.T) {
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
@@ -138,6 +173,7 @@ func TestBadCallsOfAWriterChangeNothing(t *testing.T) {
 		{"GET", "o/follow?build=a/b", "", api.CodeBadRequest},
 		{"PUT", "o/wanted?number=0", "", api.CodeBadRequest},
 		{"PUT", "o/wanted?number=2", "", api.CodeBadRequest},
+		{"PUT", "o/checked?lineage=" + o.Lineage + "&number=1&sha256=00", "", api.CodeBadRequest},
 		{"PUT", "o/unsure", "", api.CodeBadRequest},
 		{"PUT", "absent/unsure", "why", api.CodeNotFound},
 	} {

@@ -161,6 +161,8 @@ var objectCalls = map[string][]endpoint{
 	"follow": {{method: http.MethodGet, params: []string{"lineage", "after", "stored", "build", "consistency", "timeout"}, exempt: true, right: named(access.Object), serve: onObject((*Server).followObject)}},
 	"checkpoint": {{method: http.MethodPut, params: []string{"lineage", "number", "later", "timeout"}, body: checkpointBody, upload: true,
 		right: named(access.Object), serve: onObject((*Server).storeCheckpoint)}},
+	"checked": {{method: http.MethodPut, params: []string{"lineage", "number", "sha256", "timeout"}, body: smallBody,
+		right: named(access.Object), serve: onObject((*Server).noteChecked)}},
 	"seal": {{method: http.MethodPut, params: []string{"lineage", "number", "timeout"}, body: smallBody, right: named(access.Object), serve: onObject((*Server).holdSeal)}},
 	"writer": {{method: http.MethodPut, params: []string{"lineage", "number", "build", "has", "first", "now", "timeout"}, body: handoverBody,
 		right: named(access.Object), serve: onObject((*Server).handOver)}},

@@ -813,6 +813,29 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Object"}}}
         default: {$ref: "#/components/responses/Error"}
 
+  /v1/objects/{name}/checked:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    put:
+      operationId: noteChecked
+      summary: Record that a checkpoint agrees with the outcomes in the log
+      parameters:
+        - $ref: "#/components/parameters/lineage"
+        - $ref: "#/components/parameters/number"
+        - name: sha256
+          in: query
+          required: true
+          description: The checksum of the state.
+          schema: {type: string}
+        - $ref: "#/components/parameters/timeout"
+      requestBody:
+        description: A reason, which is reported as by /unsure if the object has such records, but none for its present checkpoint.
+        content: {application/octet-stream: {schema: {type: string, format: binary}}}
+      responses:
+        "200":
+          description: The object.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Object"}}}
+        default: {$ref: "#/components/responses/Error"}
+
   /v1/objects/{name}/unsure:
     parameters: [{$ref: "#/components/parameters/name"}]
     put:

@@ -138,6 +138,7 @@ func (c *openAPIChecker) objects() {
 	lines("command")
 	c.ok(fmt.Sprint("PUT", sum, "/wanted?whole=true&number=", number), "")
 	lines("wanted")
+	c.ok("PUT"+sum+"/checked"+position+"&sha256="+strings.Repeat("0", 64), "why")
 	c.ok("PUT"+sum+"/checkpoint"+position, "5")
 	lines("stored")
 	c.fails("PUT"+sum+"/checkpoint"+position, "6", 409, "state_differs")

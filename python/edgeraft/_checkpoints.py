@@ -1,4 +1,4 @@
-"""Stores the checkpoints that are due."""
+"""Stores the checkpoints that are due, and vouches for them and for those of others."""
 from __future__ import annotations
 
 import logging
@@ -22,6 +22,7 @@ class Checkpoint(NamedTuple):
     lineage: str
     number: int
     text: Text
+    is_stored: bool = False
 
     def position(self) -> Query:
         return {"lineage": self.lineage, "number": self.number}
@@ -40,6 +41,12 @@ class Checkpoints:
     def offer(self, checkpoint: Checkpoint) -> None:
         self._unsent = checkpoint
         self.last_text = checkpoint.text
+
+    def note(self, stored: Checkpoint) -> None:
+        """Takes a checkpoint that this program goes on with."""
+        unsent = self._unsent
+        if stored.number and (unsent is None or unsent.lineage != stored.lineage or unsent.number < stored.number):
+            self._unsent = stored
 
     def are_sent(self) -> bool:
         return self._unsent is None or self._no_room
@@ -64,7 +71,9 @@ class Checkpoints:
 async def store(remote: Remote, checkpoint: Checkpoint) -> str:
     """Returns the code of a refusal, "again" without an answer, or ""."""
     try:
-        await remote.store(checkpoint.position(), checkpoint.text.data)
+        await remote.vouch(checkpoint.position(), checkpoint.text.data)
+        if not checkpoint.is_stored:
+            await remote.store(checkpoint.position(), checkpoint.text.data)
     except Error as error:
         if remote.is_transient(error):
             return "again"

@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator
 from typing import Any, Callable, NamedTuple
 
 from ._agent import Agent, Query, consistency
-from ._checkpoints import Checkpoints
+from ._checkpoints import Checkpoint, Checkpoints
 from ._codec import parse_call
 from ._disputes import Verdict
 from ._entries import encode_outcomes
@@ -180,6 +180,7 @@ class Follower:
             text = next((text for text in (keeper.ledger.state.text, self.checkpoints.last_text) if text and text.sum == checksum), None)
             if text and hashlib.sha256(text.data).hexdigest() == sha256:
                 keeper.take_checkpoint(keeper.lineage, number, State(text, 0), clock())
+                self.checkpoints.note(Checkpoint(keeper.lineage, number, text, is_stored=True))
                 self.signal.wake()
             return number <= keeper.compared
 
@@ -201,14 +202,20 @@ class Follower:
     async def _take_checkpoint(self, event: Event, data: bytes) -> Verdict:
         keeper = self.keeper
         number = event["number"]
+        text = Text.of(data)
         with self.signal.running():
-            verdict, review = keeper.take_checkpoint(event["lineage"], number, State(Text.of(data), event.get("version", 0)), clock())
+            self._remote.loads += keeper.is_beyond(event["lineage"], number)
+            is_news = keeper.lineage != event["lineage"] or number > keeper.compared
+            verdict, review = keeper.take_checkpoint(event["lineage"], number, State(text, event.get("version", 0)), clock())
             if verdict is Verdict.RELOAD:
                 self._stored = None
                 self.has_state = False
                 self.caught_up = False
                 self.settler.is_current = False
         await self.tell_finding()
+        if is_news and verdict is not Verdict.REPLACE:  # after the finding, so that no crash hides it
+            with self.signal.guard:
+                self.checkpoints.note(Checkpoint(event["lineage"], number, text, is_stored=True))
         if verdict is Verdict.RELOAD:
             await self._listener.checkpoint(event["lineage"], number)
         elif verdict is Verdict.REPLACE and keeper.ledger.number == number:  # the replacement needs a later number

@@ -93,11 +93,15 @@ class Keeper:
         self._guessed = 0
         self._due: list[int] = []  # the numbers at which checkpoints have fallen due
 
+    def is_beyond(self, lineage: str, number: int) -> bool:
+        """Returns whether a checkpoint covers lines that this program has not read."""
+        return lineage != self.lineage or number > self.ledger.number
+
     def take_checkpoint(self, lineage: str, number: int, state: State, now: float) -> tuple[Verdict, Review | None]:
         """Takes a stored checkpoint, after all lines that were committed before it was stored. Returns the steps that it
         settles, if any. Call `settle` then."""
         ledger = self.ledger
-        if lineage != self.lineage or number > ledger.number:
+        if self.is_beyond(lineage, number):
             self.is_replay = True
             self._restore(lineage, number, state)
             return Verdict.RELOAD, None

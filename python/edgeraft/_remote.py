@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import contextlib
+import hashlib
 import logging
 import os
 from typing import Any
@@ -14,6 +15,8 @@ ENCODING = "python"
 REPLAY_VARIABLE = "EDGERAFT_REPLAY"  # NAME:NUMBER, with commas between several
 REPORT_SECONDS = 3  # for which a program that is about to fail tries to say so
 MAX_REPORT_BYTES = 4096
+UNCHECKED = (b"a program of an earlier release has stored the state, and no newer program has compared that with the outcomes in the log. "
+             b"Callers have seen another state if the commands do not do the same each time, or were edited")
 
 log = logging.getLogger("edgeraft")
 
@@ -26,6 +29,8 @@ class Remote:
         self._version = version
         self._reported = False  # there may be a finding about this device
         self._unsure = ""  # is to become a finding
+        self.loads = 0  # of checkpoints that this program could not compare with outcomes
+        self._checked_loads = 0
         self.name = name
         self.path = route("objects", name)
         self.accepted = _accepted(name, os.environ.get(REPLAY_VARIABLE, ""))
@@ -60,6 +65,18 @@ class Remote:
 
     async def store(self, position: Query, data: bytes) -> None:
         await self._agent.call("PUT", self.path + "/checkpoint", position, data)
+
+    async def vouch(self, position: Query, data: bytes) -> None:
+        """Records that a checkpoint agrees with the outcomes. After a load, the agent first reports one that lacks such a record."""
+        loads = self.loads
+        query = {**position, "sha256": hashlib.sha256(data).hexdigest()}
+        try:
+            await self._agent.call("PUT", self.path + "/checked", query, UNCHECKED if loads > self._checked_loads else b"")
+        except Error as error:
+            if self.is_transient(error):  # or the agent is older, or full, and the checkpoint matters more
+                raise
+        else:
+            self._checked_loads = loads
 
     async def hand_over(self, action: str, query: Query, body: bytes) -> None:
         """Gives the agent something to store when this program has ended."""

@@ -98,7 +98,8 @@ class Settler:
     async def _hand_over(self, remote: Remote, last: Checkpoint) -> None:
         """An earlier module would run this program's commands again. So it gets their state, or else a seal to check."""
         data = last.text.data
-        if len(data) <= SMALL_BYTES:
+        if len(data) <= SMALL_BYTES and self.is_current:  # vouching needs a leader
+            await remote.vouch(last.position(), data)
             await remote.hand_over("/checkpoint", {**last.position(), "later": "true"}, data)
         else:
             await remote.hand_over("/seal", last.position(), _seals.encode_seal(self._machine, last.number, data))

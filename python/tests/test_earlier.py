@@ -8,6 +8,7 @@ from pathlib import Path
 from unittest import mock
 
 import edgeraft
+from edgeraft._entries import REQUEST
 from edgeraft._http import run
 from own_agent import PATIENCE, BlankAgentTest
 
@@ -163,3 +164,36 @@ class TestEarlierModules(BlankAgentTest):
             self.assertEqual(present("till.sums"), [5, 6])
             present.kill()
             self.ask("DELETE")
+
+    def test_a_checkpoint_over_the_call_of_a_killed_program_is_a_finding(self):
+        self.boot()
+        for module, padding in (FOURTH, 0), (FIFTH, 0), (FIFTH, LARGE), (FIFTH, 3 * LARGE), (PRESENT, 0), (PRESENT, LARGE):
+            present = Program(self, PRESENT, padding)
+            present("till.book(5)")
+            present.kill()
+            standby = Program(self, module, padding, fee=1)
+            number = self.ask("POST", "/append", REQUEST)["number"]
+            while self.ask("GET")["checkpoint"] < number:
+                standby("till.book(1)" if module == FOURTH else "till.sums")  # that one ignores the request
+            standby.kill()
+            changed = Program(self, PRESENT, padding, fee=1)
+            self.assertEqual((changed("till.sums[0]"), bool(self.unsure())), (5, False) if module == PRESENT else (4, True))
+            if module == FIFTH:
+                self.assertIn("no newer program has compared", self.unsure())
+            changed.kill()
+            self.ask("DELETE")
+
+    def test_a_checkpoint_that_a_running_program_has_compared_is_no_finding(self):
+        self.boot()
+        present = Program(self, PRESENT)
+        present("till.book(5)")
+        fifth = Program(self, FIFTH)
+        fifth("till.book(6)")
+        fifth.end()
+        while self.ask("GET")["checkpoint"] < 4:
+            pass
+        self.assertEqual(present("till.sums"), [5, 6])
+        while not present("till._edgeraft.replica._follower.checkpoints.are_sent()"):
+            pass
+        present.kill()
+        self.assertEqual((Program(self, PRESENT)("till.sums"), self.unsure()), ([5, 6], ""))
