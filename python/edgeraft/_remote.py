@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import contextlib
+import copy
 import hashlib
 import logging
 import os
@@ -34,6 +35,12 @@ class Remote:
         self.name = name
         self.path = route("objects", name)
         self.accepted = _accepted(name, os.environ.get(REPLAY_VARIABLE, ""))
+
+    def through(self, agent: Agent) -> Remote:
+        """Returns a copy that uses another client, and still has to report what this one has."""
+        other = copy.copy(self)
+        other._agent = agent
+        return other
 
     async def open(self) -> dict[str, Any]:
         """Creates the object if necessary, and switches it to this version."""

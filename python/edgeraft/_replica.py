@@ -100,7 +100,7 @@ class Replica:
         if self._process == os.getpid() and not self._follower.signal.ended:
             agent = Agent(Blocking(), self._agent.path, min(self._agent.timeout, PARTING_SECONDS))
             with contextlib.suppress(Error):  # another program settles the steps then, and reports that
-                run(self._follower.settler.part(Remote(agent, self._remote.name, self.machine.newest)))
+                run(self._follower.settler.part(self._remote.through(agent)))
 
     def disown(self) -> None:
         if self._process:
