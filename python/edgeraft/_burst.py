@@ -61,9 +61,9 @@ class Burst:
             self._waypoints[steps[-1]] = runner.sample.data
         runner.shown = self._machine.target if runner.ahead else None
 
-    def check(self, before: State, *, is_last: bool) -> None:
+    def check(self, before: State, *, may_learn: bool) -> None:
         """Is called before the outcome is made."""
-        if self._haste is Haste.NONE or (is_last and self._haste is not Haste.UNCHECKED):
+        if self._haste is Haste.NONE or (self._haste is Haste.CHECKED_WITHOUT_TIME and not may_learn):
             return
         self._runner.sample.undo_stray_change(thorough=True)
         steps = list(self._runner.ahead)

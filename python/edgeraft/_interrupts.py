@@ -64,4 +64,4 @@ class EndingChildren:
                 traceback.print_exception(None, failure, trace)
             sys.stdout.flush()
         finally:
-            os._exit(status if isinstance(status, int) else 0)
+            os._exit(status & 0xFF if isinstance(status, int) else 0)

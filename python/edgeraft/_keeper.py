@@ -42,6 +42,7 @@ from ._text import Text
 
 LATE_BYTES = 256 << 10  # above this size, a call that meets no other program returns before its outcome
 LATE_SECONDS = 1  # after which that outcome follows
+PROOF_SECONDS = 1  # a command has repeated only if it does the same so much later, when a clock of whole seconds has moved
 CALM_SECONDS = 2  # after a lost race, calls are committed before they run
 DISPUTE = ("programs have had different outcomes of the same commands, and callers may have seen one that no longer counts. Until all "
            "programs have the module of release 0.6 or later, they need the same code, and commands that do the same each time")
@@ -68,7 +69,7 @@ class Keeper:
         self.ahead_at = 0.0  # when the object last ran steps before they counted
         self._timed: set[str] = set()  # the commands that use time_ms
         self._calm_at = 0.0  # from when calls may run early again
-        self._late_at = 0.0  # when the outcome of the calls that have returned is due
+        self._burst_at = 0.0  # when the first of the calls has run that have returned before their outcome
         self._moved_at = 0.0
         self._delay = random.uniform(0, _turns.HELP_SECONDS)
         self._may_replace = True
@@ -234,7 +235,7 @@ class Keeper:
         has_run_all = len(self.runner.ahead) == len(steps)
         if self.proposer.unstorable:
             return [] if has_run_all else list(steps)
-        if self.runner.shown is not None and has_run_all and now < self._late_at and not self.is_ending:
+        if self.runner.shown is not None and has_run_all and now < self._burst_at + LATE_SECONDS and not self.is_ending:
             return []
         is_needed = self._has_hook or self.readers > 0
         turn = _turns.Turn(self._program, now, self._moved_at, self.ledger.state.text.size, is_needed, self._guessed, self._delay)
@@ -245,7 +246,7 @@ class Keeper:
         self._guessed = max([self._guessed, *(step.number for step in chosen if step.program == self._program)])
         self.ahead_at = now
         if self.runner.shown is not None and not self.proposer.unstorable:
-            self._burst.check(self.ledger.state, is_last=self.is_ending)
+            self._burst.check(self.ledger.state, may_learn=not self.is_ending and now >= self._burst_at + PROOF_SECONDS)
         return self.proposer.propose(chosen, has_asked=has_asked)
 
     def owes_outcome(self) -> bool:
@@ -328,7 +329,7 @@ class Keeper:
         if not ((may_begin or may_go_on) and all(map(self._is_late, waiting))):
             return
         if may_begin:
-            self._late_at = now + LATE_SECONDS
+            self._burst_at = now
         self._burst.run(ledger.state, waiting)
 
     def _take_claim(self, entry: bytes) -> None:

@@ -140,7 +140,7 @@ class TestOutcomes(OutcomeTest):
 
     def test_a_child_that_leaves_a_command_ends(self):
         notes = self.replicate(Notes())
-        for end, status in ("None", 0), ("sys.exit(7)", 7), ("1 / 0", 1):
+        for end, status in ("None", 0), ("sys.exit(2**40 + 7)", 7), ("1 / 0", 1):
             with mock.patch.dict(globals(), fork=self.fork), mock.patch("traceback.print_exception"):
                 found = notes.answer(f"self.notes.append('parent') or os.waitpid(child, 0)[1] if (child := fork()) else self.notes.append('child') or {end}")
             self.assertEqual(os.waitstatus_to_exitcode(found), status)
@@ -254,6 +254,7 @@ class TestOutcomes(OutcomeTest):
 
 
 @mock.patch("edgeraft._keeper.LATE_SECONDS", 1000)
+@mock.patch("edgeraft._keeper.PROOF_SECONDS", 0)
 class TestLargeStates(OutcomeTest):
     def run_program(self, code):
         """Returns what it prints."""
@@ -326,6 +327,16 @@ class TestLargeStates(OutcomeTest):
                 for tick in ticks:
                     notes.answer("setattr(self, 'notes', clock[:])")
                     clock[0] += tick
+                self.settle(notes)
+        self.assertEqual(self.unsure(), "")
+
+    @mock.patch("edgeraft._sample.SAMPLE_SHARE", 10**9)
+    def test_a_short_burst_proves_nothing(self):
+        clock = [0]
+        with mock.patch("edgeraft._keeper.PROOF_SECONDS", 1000), mock.patch.dict(globals(), clock=clock), self.replicate(Notes(HUGE)) as notes:
+            for tick in 0, 1:
+                notes.answer("self.notes.append(clock[0])")
+                clock[0] += tick
                 self.settle(notes)
         self.assertEqual(self.unsure(), "")
 

@@ -272,7 +272,7 @@ class TestSimulation(unittest.TestCase):
         with mock.patch.object(_keeper, "LATE_BYTES", 60):
             self.assertGreater(self.changes(may_differ=True), 0)
 
-    @mock.patch.object(_keeper, "LATE_BYTES", 0)
+    @mock.patch.multiple(_keeper, LATE_BYTES=0, PROOF_SECONDS=0)
     @mock.patch.object(_sample.Sample, "is_affordable", lambda sample: False)
     def test_a_stray_change_is_stored_only_with_a_finding(self):
         stored = 0
