@@ -430,6 +430,8 @@ class TestForeignCheckpoints(OutcomeTest):
             notes.add("a")
             self.store(self.by_curl("add", "b", id="earlier"), "a", "b")
             self.assertEqual([heard.get(timeout=120).result for _ in "ab"], [1, 2])
+        checkpoints = notes._edgeraft.replica._follower.checkpoints
+        self.await_that(notes, lambda keeper: checkpoints.are_sent())  # or the next program finds no record of the comparison
         self.assertEqual((notes.add("c"), self.replicate(Notes()).notes, self.unsure()), (3, ["a", "b", "c"], ""))
 
 
