@@ -1,8 +1,9 @@
 """Runs the calls on a large state that return before their outcome. No I/O happens here.
 
-If there is no time to look at the whole state between such calls, a change by other code would get into their outcome. They
-then run again on a copy that no other code can reach. That tells something only about commands that do the same each time. So
-no look is left out until a command has repeated, and one that has failed to repeat waits for its outcome from then on.
+If there is no time to look at the whole state between such calls, a change by other code would get into their outcome. Each
+then runs a second time at once, on a copy that no other code can reach, and the outcome must equal that copy. That tells
+something only about commands that do the same twice. So no look is left out until a command has repeated, and one that has
+failed to repeat waits for its outcome from then on.
 """
 from __future__ import annotations
 
@@ -14,6 +15,7 @@ from ._ledger import State
 from ._machine import Machine
 from ._notices import Notices
 from ._runner import Runner
+from ._text import Text
 
 
 class Haste(IntEnum):
@@ -51,11 +53,15 @@ class Burst:
             self._haste = Haste.NONE
             self._waypoints = {}
         has_new_command = not have_repeated and not {step.name for step in steps} <= {step.name for step in runner.ahead}
-        runner.run_all(steps)
-        has_time = runner.sample.is_affordable()
-        if not has_time:
-            self._haste = Haste.UNCHECKED if have_repeated else Haste.CHECKED_WITHOUT_TIME
-        if has_time or not have_repeated:
+        if self._haste is not Haste.UNCHECKED and not runner.sample.is_affordable():
+            self._hurry(before, have_repeated=have_repeated)
+        for step in steps:
+            runner.run_all([step])
+            if step not in runner.ahead:
+                break
+            if self._haste is Haste.UNCHECKED:  # a clock or a file has had no time to change
+                self._machine.run(self._copy, step)
+        if self._haste is not Haste.UNCHECKED or runner.sample.is_affordable():
             runner.sample.try_encode()
         if has_new_command:  # a later call may overwrite what it has read from a clock
             self._waypoints[steps[-1]] = runner.sample.data
@@ -67,23 +73,38 @@ class Burst:
             return
         self._runner.sample.undo_stray_change(thorough=True)
         steps = list(self._runner.ahead)
-        repeats = self._run_on_copy(before, steps)
+        repeats = self._copy_agrees() if self._haste is Haste.UNCHECKED else self._repeats_on_copy(before, steps)
         self._repeats.update((step.name, repeats) for step in steps)
         if self._haste is Haste.UNCHECKED and not repeats:
             self._notices.report(f"the commands {steps[0].number} to {steps[-1].number} do not explain the state: code outside of a command has "
                                  "changed it, or a command depends on something else at times. The state is stored as callers saw it")
         self._haste = Haste.NONE
 
-    def _run_on_copy(self, before: State, steps: list[Step]) -> bool:
-        """Returns whether the copy has done the same as the object. What reads have cached does not count."""
-        machine = self._machine
-        if self._copy_data != before.text.data:
-            self._copy = machine.copy(before)
+    def _hurry(self, before: State, *, have_repeated: bool) -> None:
+        """Is called right after a look, so the copy begins without a stray change."""
+        data = self._runner.sample.data
+        if have_repeated and data is not None:
+            self._load_copy(data, before.version)
+            self._haste = Haste.UNCHECKED
+        else:
+            self._haste = Haste.CHECKED_WITHOUT_TIME
+
+    def _load_copy(self, data: bytes, version: int) -> None:
+        if self._copy_data != data:
+            self._copy = self._machine.copy(State(Text.of(data), version))
         self._copy_data = None
+
+    def _repeats_on_copy(self, before: State, steps: list[Step]) -> bool:
+        self._load_copy(before.text.data, before.version)
         for step in steps:
-            machine.run(self._copy, step)
+            self._machine.run(self._copy, step)
             if step in self._waypoints and self._encode_copy() != self._waypoints[step]:
                 return False
+        return self._copy_agrees()
+
+    def _copy_agrees(self) -> bool:
+        """What reads have cached does not count."""
+        machine = self._machine
         self._copy_data = data = self._encode_copy()
         return data is not None and (data == self._runner.sample.try_encode() or all(map(machine.is_cache, machine.changes(data))))
 

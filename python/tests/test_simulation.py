@@ -255,6 +255,13 @@ class World:
         return bool(changed)
 
 
+def short_of_time(seed):
+    """Programs have no time to look at the whole state, or have it only now and then."""
+    rng = random.Random(seed)
+    share = rng.choice([0, 0, 0.4])
+    return mock.patch.object(_sample.Sample, "is_affordable", lambda sample: rng.random() < share)
+
+
 class TestSimulation(unittest.TestCase):
     def changes(self, *, has_strangers=False, may_differ=False):
         changes = 0
@@ -273,11 +280,10 @@ class TestSimulation(unittest.TestCase):
             self.assertGreater(self.changes(may_differ=True), 0)
 
     @mock.patch.multiple(_keeper, LATE_BYTES=0, PROOF_SECONDS=0)
-    @mock.patch.object(_sample.Sample, "is_affordable", lambda sample: False)
     def test_a_stray_change_is_stored_only_with_a_finding(self):
         stored = 0
         for seed in range(2 * SEEDS):
-            with self.subTest(seed=seed), mock.patch.object(_keeper, "random", random.Random(seed)):
+            with self.subTest(seed=seed), mock.patch.object(_keeper, "random", random.Random(seed)), short_of_time(seed):
                 world = World(seed, has_strays=True)
                 world.run()
                 lines = json.loads(world.programs[0].keeper.ledger.state.text.data)["lines"]
@@ -285,6 +291,17 @@ class TestSimulation(unittest.TestCase):
                     self.assertIn("do not explain the state", " ".join(world.findings))
                     stored += 1
         self.assertGreater(stored, 0)
+
+    @mock.patch.multiple(_keeper, LATE_BYTES=0, PROOF_SECONDS=0)
+    def test_a_clock_or_a_file_that_changes_between_calls_is_no_stray_change(self):
+        for seed in range(2 * SEEDS):
+            with self.subTest(seed=seed), mock.patch.object(_keeper, "random", random.Random(seed)), short_of_time(seed):
+                world = World(seed)
+                world.is_random = True
+                Journal.draw = lambda world=world: len(world.log) // 10
+                world.run()
+                world.judge(may_differ=not world.is_untroubled)
+                self.assertNotIn("do not explain the state", " ".join(world.findings))
 
     def test_the_checkpoint_of_an_earlier_module_changes_a_result_only_with_a_finding(self):
         self.assertGreater(self.changes(has_strangers=True, may_differ=True), 0)
