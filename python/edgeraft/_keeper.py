@@ -92,6 +92,7 @@ class Keeper:
         self.is_requested = False  # the newest line asks for a checkpoint
         self._may_have_additions = True
         self._guessed = 0
+        self._has_news = False  # a line that `settle` has not seen, such as a late call that is still to run
         self._due: list[int] = []  # the numbers at which checkpoints have fallen due
 
     def is_beyond(self, lineage: str, number: int) -> bool:
@@ -128,6 +129,7 @@ class Keeper:
         ledger = self.ledger
         was_idle = not ledger.open
         step = ledger.take(event["number"], event.get("time_ms", 0), event.get("version", 0), data)
+        self._has_news = True
         self.is_requested = data == REQUEST
         if event.get("due") or self.is_requested:
             self._due.append(ledger.number)
@@ -153,6 +155,7 @@ class Keeper:
 
     def settle(self, now: float) -> Review | None:
         """Applies the next outcome that counts, and answers its callers."""
+        self._has_news = False
         if batch := self.ledger.settle():
             return self._follow(batch, now)
         if self.ledger.version > self._machine.newest and not any(step.program == self._program for step in self.ledger.open):
@@ -230,7 +233,7 @@ class Keeper:
     def to_settle(self, now: float) -> list[Step]:
         """Returns the steps for which this program is to offer outcomes now."""
         steps = self.ledger.open
-        if not steps or not self.ledger.is_at_rest():
+        if not steps or self._has_news or not self.ledger.is_at_rest():
             return []
         has_run_all = len(self.runner.ahead) == len(steps)
         if self.proposer.unstorable:

@@ -306,6 +306,21 @@ class TestSimulation(unittest.TestCase):
     def test_the_checkpoint_of_an_earlier_module_changes_a_result_only_with_a_finding(self):
         self.assertGreater(self.changes(has_strangers=True, may_differ=True), 0)
 
+    @mock.patch.object(_keeper, "LATE_BYTES", 0)
+    def test_no_outcome_is_due_between_the_arrival_of_a_late_call_and_its_run(self):
+        world = World(1)
+        program = Program(world)
+        keeper = program.keeper
+        world.now += 10
+        program.propose()
+        while program.entries:
+            program.propose()
+        while keeper.ledger.number < len(world.log):
+            program.receive()
+        world.append(keeper.sign(b'{"call":"add","args":[1,0]}')[1])
+        keeper.take(*world.log[-1], world.now)
+        self.assertEqual((len(keeper.ledger.open), keeper.to_settle(world.now)), (1, []))
+
     def test_a_late_call_in_a_backup_is_a_finding_also_for_its_own_program(self):
         with mock.patch.object(_keeper, "LATE_BYTES", 0):
             world = World(1)
