@@ -131,8 +131,9 @@ class Keeper:
         step = ledger.take(event["number"], event.get("time_ms", 0), event.get("version", 0), data)
         self._has_news = True
         self.is_requested = data == REQUEST
+        ended = parse_farewell(data)
         if event.get("due") or self.is_requested:
-            self._due.append(ledger.number)
+            self._due.append(ledger.number - 1 if ended else ledger.number)  # a call that needs the farewell may be on its way
         if was_idle or data.startswith(PART):
             self.note_life(now)
         if step:
@@ -146,8 +147,8 @@ class Keeper:
             log.warning("command %d is no call of a method, and changes nothing", step.number)
         if data.startswith(SEAL) or (step and _seals.is_from_earlier_module(step)):
             self._take_claim(data)
-        if program := parse_farewell(data):
-            self.proposer.ended.append(program)
+        if ended:
+            self.proposer.ended.append(ended)
 
     def note_life(self, now: float) -> None:
         """Gives the sender of the oldest open step its whole time again."""

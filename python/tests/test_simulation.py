@@ -13,7 +13,7 @@ import common  # noqa: F401 - it silences the log
 import edgeraft
 from edgeraft import _keeper, _sample
 from edgeraft._disputes import Verdict
-from edgeraft._entries import encode_outcomes
+from edgeraft._entries import FAREWELL, encode_outcomes
 from edgeraft._keeper import Keeper
 from edgeraft._ledger import State
 from edgeraft._machine import Machine
@@ -320,6 +320,17 @@ class TestSimulation(unittest.TestCase):
         world.append(keeper.sign(b'{"call":"add","args":[1,0]}')[1])
         keeper.take(*world.log[-1], world.now)
         self.assertEqual((len(keeper.ledger.open), keeper.to_settle(world.now)), (1, []))
+
+    def test_no_checkpoint_ends_with_a_farewell(self):
+        world = World(1)
+        program = Program(world)
+        world.now += 10
+        while program.keeper.ledger.open:
+            program.propose()
+            program.receive()
+        program.keeper.take({"number": len(world.log) + 1, "due": True}, FAREWELL + b'"gone"}', world.now)
+        program.settle(None)
+        self.assertEqual(program.checkpoint.number, len(world.log))
 
     def test_a_late_call_in_a_backup_is_a_finding_also_for_its_own_program(self):
         with mock.patch.object(_keeper, "LATE_BYTES", 0):
