@@ -12,11 +12,14 @@ from unittest import mock
 import common  # noqa: F401 - it silences the log
 import edgeraft
 from edgeraft import _keeper, _sample
+from edgeraft._checkpoints import Checkpoint, Checkpoints, store
 from edgeraft._disputes import Verdict
 from edgeraft._entries import FAREWELL, encode_outcomes
+from edgeraft._http import run
 from edgeraft._keeper import Keeper
 from edgeraft._ledger import State
 from edgeraft._machine import Machine
+from edgeraft._remote import Remote
 from edgeraft._text import Text
 
 SEEDS = int(os.environ.get("EDGERAFT_TEST_SEEDS", "25"))
@@ -55,7 +58,8 @@ class Program:
         self.calls = {}  # by sender: the entry until it is committed
         self.entries = []  # of a proposal
         self.sent = 0
-        self.checkpoint = None
+        self.remote = Remote(world, "journal", 1)
+        self.checkpoints = Checkpoints(self.remote, None)
         self.take_checkpoint()
         while self.keeper.ledger.number < len(world.log):
             self.receive()
@@ -64,12 +68,16 @@ class Program:
 
     def take_checkpoint(self):
         number, data = self.world.checkpoint
-        verdict, review = self.keeper.take_checkpoint("lineage", number, State(Text.of(data), int(number > 0)), self.world.now)
+        text = Text.of(data)
+        self.remote.loads += self.keeper.is_beyond("lineage", number)
+        verdict, review = self.keeper.take_checkpoint("lineage", number, State(text, int(number > 0)), self.world.now)
         if verdict is Verdict.RELOAD:
             self.entries = []
             self.sent = 0
         if verdict is Verdict.REPLACE:
             self.world.append(encode_outcomes([], 0, "", 100)[0])
+        else:
+            self.checkpoints.note(Checkpoint("lineage", number, text, is_stored=True))
         self.settle(review)
 
     def receive(self):
@@ -89,7 +97,8 @@ class Program:
                     self.world.see(review.result(place))
                     self.world.seen += self.look(slice(-1, None), stale=False)
             review = None
-        self.checkpoint = keeper.due_checkpoint() or self.checkpoint
+        if checkpoint := keeper.due_checkpoint():
+            self.checkpoints.offer(checkpoint)
         self.world.findings += filter(None, [keeper.notices.take_finding()])
 
     def call(self):
@@ -156,9 +165,9 @@ class Program:
         self.commit()
 
     def store(self):
-        if self.checkpoint:
-            self.world.store(self.checkpoint.number, self.checkpoint.text.data)
-            self.checkpoint = None
+        if not self.checkpoints.are_sent():
+            run(store(self.remote, self.checkpoints._unsent))
+            self.checkpoints._unsent = None
 
 
 class World:
@@ -171,6 +180,7 @@ class World:
         self.now = 100.0
         self.log = [({"number": 1, "version": 1, "due": True}, b"")]
         self.checkpoint = (0, b"")
+        self.checked = set()  # the checkpoints for which programs have vouched, by number and checksum
         self.horizon = 0  # the length of the log when that was stored
         self.names = 0
         self.seen = []
@@ -186,6 +196,16 @@ class World:
     def append(self, data):
         self.log.append(({"number": len(self.log) + 1, "time_ms": int(self.now * 1000), "due": self.rng.random() < 0.1}, data))
         return len(self.log)
+
+    async def call(self, method, path, query, body):
+        """Is the agent for the routes of checkpoints."""
+        if path.endswith("/checkpoint"):
+            self.store(query["number"], body)
+            return
+        number, data = self.checkpoint
+        if body and self.checked and number and (number, hashlib.sha256(data).hexdigest()) not in self.checked:
+            self.findings.append(body.decode())
+        self.checked.add((query["number"], query["sha256"]))
 
     def store(self, number, data):
         if number > self.checkpoint[0]:
@@ -239,7 +259,8 @@ class World:
 
     def is_done(self, program):
         keeper = program.keeper
-        return not (program.calls or program.checkpoint) and keeper.ledger.settled == len(self.log) and keeper.compared == self.checkpoint[0]
+        is_current = keeper.ledger.settled == len(self.log) and keeper.compared == self.checkpoint[0]
+        return is_current and not program.calls and program.checkpoints.are_sent()
 
     def judge(self, may_differ):
         """Returns whether a result has changed."""
@@ -330,7 +351,7 @@ class TestSimulation(unittest.TestCase):
             program.receive()
         program.keeper.take({"number": len(world.log) + 1, "due": True}, FAREWELL + b'"gone"}', world.now)
         program.settle(None)
-        self.assertEqual(program.checkpoint.number, len(world.log))
+        self.assertEqual(program.checkpoints._unsent.number, len(world.log))
 
     def test_a_late_call_in_a_backup_is_a_finding_also_for_its_own_program(self):
         with mock.patch.object(_keeper, "LATE_BYTES", 0):
