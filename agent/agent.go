@@ -45,7 +45,7 @@ type Config struct {
 	// Peers are the addresses, host:port, of the other devices. Without Peers, the devices find
 	// each other by mDNS.
 	Peers []string
-	// Settings has further settings by their names in docs/configuration.md, such as
+	// Settings has further settings by their names in docs/reference/configuration.md, such as
 	// "udp.listen": ":7600".
 	Settings map[string]string
 	// Log receives the lines that the agent logs. The default is os.Stderr.

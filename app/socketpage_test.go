@@ -11,7 +11,7 @@ import (
 // The fields of the status are checked in package api.
 func TestSocketPageHasEveryRouteAndErrorCode(t *testing.T) {
 	var page []byte
-	for _, name := range []string{"socket.md", "object-protocol.md", "queue.md"} {
+	for _, name := range []string{"programs/http.md", "reference/object-protocol.md", "programs/queues.md"} {
 		text, err := os.ReadFile("../docs/" + name)
 		if err != nil {
 			t.Fatal(err)
@@ -24,7 +24,7 @@ func TestSocketPageHasEveryRouteAndErrorCode(t *testing.T) {
 			written = "/" + action // the tables of locks, queues and objects leave out the common part
 		}
 		if !regexp.MustCompile(written + `\b`).Match(page) {
-			t.Errorf("add the route %s to docs/socket.md", path)
+			t.Errorf("add the route %s to docs/programs/http.md", path)
 		}
 	}
 	source, err := os.ReadFile("api/api.go")
@@ -37,7 +37,7 @@ func TestSocketPageHasEveryRouteAndErrorCode(t *testing.T) {
 	}
 	for _, code := range codes {
 		if !bytes.Contains(page, []byte("`"+string(code[1])+"`")) {
-			t.Errorf("add the error code %s to docs/socket.md", code[1])
+			t.Errorf("add the error code %s to docs/programs/http.md", code[1])
 		}
 	}
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the real Home Assistant and Zigbee2MQTT by docs/recipes.md, on three Debian containers in a network
+# Runs the real Home Assistant and Zigbee2MQTT by docs/failover/recipes.md, on three Debian containers in a network
 # without a route out. Needs root, micromamba, g++ and 10 GB.
 #
 #   bench/programs.sh                 all of these

@@ -19,7 +19,7 @@ import (
 // redJS is where scripts/test-deps.sh installs Node-RED.
 const redJS = "/opt/edgeraft-tests/node-red/node_modules/node-red/red.js"
 
-// startNodeRED runs the flow of docs/bridge.md, and returns its output.
+// startNodeRED runs the flow of docs/programs/bridge.md, and returns its output.
 func (b *bridged) startNodeRED() *collector {
 	b.t.Helper()
 	if _, err := os.Stat(redJS); err != nil {
@@ -77,7 +77,7 @@ func TestBridgeOutlivesItsDevice(t *testing.T) {
 	b.awaitTopics("offline", map[string]string{"house/pump": "after"})
 }
 
-// commandsOf reads the messages at the topic commands as docs/bridge.md tells a client to.
+// commandsOf reads the messages at the topic commands as docs/programs/bridge.md tells a client to.
 func commandsOf(t *testing.T, messages *collector) (values []string) {
 	t.Helper()
 	var last uint64

@@ -161,7 +161,7 @@ func TestBridgeDelaysABurst(t *testing.T) {
 // toBridge matches a request at QoS 1 in the log of Mosquitto.
 var toBridge = regexp.MustCompile(`Sending PUBLISH to edgeraft-bridge\S+ \(d0, q1`)
 
-// The commands of docs/bridge.md, and its access control list.
+// The commands of docs/programs/bridge.md, and its access control list.
 func TestBridgePage(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 1, "EDGERAFT_MQTT_USER=edgeraft")

@@ -25,7 +25,7 @@ type bridged struct {
 	broker *broker
 }
 
-// newBridged prepares the devices with the settings of docs/bridge.md, and with commands.
+// newBridged prepares the devices with the settings of docs/programs/bridge.md, and with commands.
 func newBridged(t *testing.T, devices int, settings ...string) *bridged {
 	t.Helper()
 	lab.NeedCommand(t, "mosquitto_sub", "mosquitto-clients")
@@ -59,10 +59,10 @@ func appendTo(t testing.TB, path, text string) {
 	}
 }
 
-// fromPage returns the nth block of a language in docs/bridge.md, with the address of the broker.
+// fromPage returns the nth block of a language in docs/programs/bridge.md, with the address of the broker.
 func (b *bridged) fromPage(language string, n int) string {
 	b.t.Helper()
-	page, err := os.ReadFile("../docs/bridge.md")
+	page, err := os.ReadFile("../docs/programs/bridge.md")
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -73,7 +73,7 @@ func (b *bridged) fromPage(language string, n int) string {
 		}
 	}
 	if n >= len(blocks) {
-		b.t.Fatalf("docs/bridge.md has %d blocks of %q", len(blocks), language)
+		b.t.Fatalf("docs/programs/bridge.md has %d blocks of %q", len(blocks), language)
 	}
 	return strings.ReplaceAll(blocks[n], "192.168.1.11", b.net.Addr(b.broker.i))
 }

@@ -39,7 +39,7 @@ type broker struct {
 const brokerPassword = "tell nobody"
 
 // newBroker prepares a broker on device i. A secure broker has TLS, a password, and the access
-// control list from docs/mqtt.md.
+// control list from docs/operate/mqtt.md.
 func newBroker(t testing.TB, net *lab.Network, i int, secure bool) *broker {
 	t.Helper()
 	lab.NeedCommand(t, "mosquitto", "mosquitto")
@@ -99,14 +99,14 @@ func (b *broker) settings(transports string) []string {
 // aclOfDocs returns the access control list from the documentation.
 func aclOfDocs(t testing.TB) string {
 	t.Helper()
-	text, err := os.ReadFile("../docs/mqtt.md")
+	text, err := os.ReadFile("../docs/operate/mqtt.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, rest, ok := strings.Cut(string(text), "```\n# acl: ")
 	acl, _, end := strings.Cut(rest, "```")
 	if !ok || !end || !strings.Contains(acl, "pattern read ") {
-		t.Fatal("docs/mqtt.md shows no access control list")
+		t.Fatal("docs/operate/mqtt.md shows no access control list")
 	}
 	return "# " + acl
 }

@@ -163,7 +163,7 @@ func (a *agent) compile(where, code string) string {
 // pages returns all pages for users.
 func pages(t *testing.T) []string {
 	t.Helper()
-	found, err := filepath.Glob("../docs/*.md")
+	found, err := filepath.Glob("../docs/*/*.md")
 	if err != nil || len(found) < 5 {
 		t.Fatalf("%d pages: %v", len(found), err)
 	}

@@ -285,7 +285,7 @@ func (s *seat) watchBriefly(ctx context.Context) {
 	}
 }
 
-// watchOn keeps one watch through all faults, and resumes it as docs/socket.md says.
+// watchOn keeps one watch through all faults, and resumes it as docs/programs/http.md says.
 func (s *seat) watchOn(ctx context.Context) {
 	w := &watcher{seat: s, call: s.history.Call()}
 	for {

@@ -117,7 +117,7 @@ func TestARefusedCommandChangesNothing(t *testing.T) {
 
 // allCommands reads the names from the generated reference.
 func allCommands(t *testing.T) (names []string) {
-	page, err := os.ReadFile("../docs/commands.md")
+	page, err := os.ReadFile("../docs/reference/commands.md")
 	if err != nil {
 		t.Fatal(err)
 	}

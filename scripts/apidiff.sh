@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Compares the exported Go and Python names with those of each release. Releases since 0.2
-# allow no break. The breaks against 0.1 must equal the list in docs/breaks-0.1.txt.
+# allow no break. The breaks against 0.1 must equal the list in docs/reference/breaks-0.1.txt.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source scripts/lib.sh
@@ -54,5 +54,5 @@ compare d15b1d6 /dev/null
 compare 96b4109 /dev/null
 compare c403432 /dev/null
 compare 9c539d0 /dev/null
-compare 623af0f docs/breaks-0.1.txt
+compare 623af0f docs/reference/breaks-0.1.txt
 exit "$failed"

@@ -8,16 +8,16 @@ import (
 	"testing"
 )
 
-// TestStatusIsDocumented checks that the status section of docs/socket.md names every field of the
+// TestStatusIsDocumented checks that the status section of docs/programs/http.md names every field of the
 // status.
 func TestStatusIsDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../docs/socket.md")
+	text, err := os.ReadFile("../../docs/programs/http.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, section, found := strings.Cut(string(text), "\n## Status\n")
 	if !found {
-		t.Fatal("docs/socket.md has no section on the status")
+		t.Fatal("docs/programs/http.md has no section on the status")
 	}
 	section, _, _ = strings.Cut(section, "\n## ")
 	named := map[string]bool{}
@@ -41,7 +41,7 @@ func TestStatusIsDocumented(t *testing.T) {
 				continue
 			}
 			if !named[name] {
-				t.Errorf("docs/socket.md does not tell of %s%s (%s)", path, name, field.Type)
+				t.Errorf("docs/programs/http.md does not tell of %s%s (%s)", path, name, field.Type)
 			}
 			look(field.Type, path+name+".")
 		}

@@ -8,11 +8,11 @@ import (
 	"github.com/edgeraft/edgeraft/integration/systemd"
 )
 
-// brokerAddress is the virtual IP of the recipe for Mosquitto, and the broker of docs/bridge.md.
+// brokerAddress is the virtual IP of the recipe for Mosquitto, and the broker of docs/programs/bridge.md.
 const brokerAddress = "10.77.0.11"
 
 // BenchmarkHomeAssistantMQTT looks at the cluster with Home Assistant's MQTT integration, and uses the
-// switch of docs/bridge.md. Home Assistant and its broker are services on the first device.
+// switch of docs/programs/bridge.md. Home Assistant and its broker are services on the first device.
 func BenchmarkHomeAssistantMQTT(b *testing.B) {
 	var watch stopwatch
 	defer watch.print()
@@ -20,10 +20,10 @@ func BenchmarkHomeAssistantMQTT(b *testing.B) {
 	first, others := s.Machines[0], s.Machines[1:]
 	s.TypeRecipe("Mosquitto")
 	for _, m := range s.Machines {
-		m.Write("/etc/edgeraft/edgeraft.toml", fmt.Sprintf("home_assistant = 'mqtt://%s'\n%s", brokerAddress, s.Between("bridge.md", "```toml\n", "```")))
+		m.Write("/etc/edgeraft/edgeraft.toml", fmt.Sprintf("home_assistant = 'mqtt://%s'\n%s", brokerAddress, s.Between("programs/bridge.md", "```toml\n", "```")))
 		m.Says("systemctl restart edgeraft")
 	}
-	home := s.startHome(homeAsUnit, s.Between("bridge.md", "```yaml\n", "```"))
+	home := s.startHome(homeAsUnit, s.Between("programs/bridge.md", "```yaml\n", "```"))
 	home.addBroker(brokerAddress)
 	s.TypeRecipe(systemd.RecipeHomeUnit)
 	home.host = homeAddress

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// commandsPage makes docs/commands.md from the table of commands.
+// commandsPage makes docs/reference/commands.md from the table of commands.
 func commandsPage() []byte {
 	var out bytes.Buffer
 	p := func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }

@@ -14,7 +14,7 @@ var tomlExample = regexp.MustCompile("(?s)```toml\n(.*?)```")
 
 // A reader appends an example to the packaged file, which may have other examples at its end already.
 func TestExamplesOfConfigurationCanBeAppended(t *testing.T) {
-	pages, err := filepath.Glob("../../docs/*.md")
+	pages, err := filepath.Glob("../../docs/*/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,7 +26,7 @@ var packaged = config.Host{Root: true, Name: "HOSTNAME"}
 var settingNotes = map[string]string{
 	"name":                       "The default is the host name. It counts when the device joins. Later, use `edgeraft members rename`. Two devices may have the same name, since the cluster knows a device by its ID.",
 	"cluster":                    "1 to 32 of a-z, 0-9 and -. The same on all devices of a cluster.",
-	"data_dir":                   "The file system must support mmap and fsync. For a directory outside of /var/lib/edgeraft, the service also needs ReadWritePaths= (see docs/operations.md).",
+	"data_dir":                   "The file system must support mmap and fsync. For a directory outside of /var/lib/edgeraft, the service also needs ReadWritePaths= (see docs/operate/devices.md).",
 	"socket":                     "The socket has the group edgeraft and the mode 0660. Users and programs in this group can use it.",
 	"key_file":                   "Mode 0600. `edgeraft init` and `edgeraft join` write this file. On a member it is only a copy, which the agent renews at its start. If only data_dir is set, the file is cluster.key in that directory.",
 	"udp.listen":                 "Without an address, the agent listens on all addresses, IPv4 and IPv6. With port 0 the system chooses a port, and other devices can only find it by mDNS.",
@@ -37,16 +37,16 @@ var settingNotes = map[string]string{
 	"join":                       "auto: new devices with the invitation join by themselves for an hour after `edgeraft init`, and for 15 minutes after `edgeraft invite`. At other times, and with manual, they wait for `edgeraft members add ID`.",
 	"bootstrap_expect":           "0, or 2 to 32. For devices that are flashed from one image, with the same number and the same invitation on all. With 3, power on at most 5 new devices before the cluster exists, or two clusters could start. Later devices join.",
 	"max_voters":                 "1 to 9. Further devices also hold the shared state. One of them gets the vote of a device that dies.",
-	"volatile_storage":           "On a tmpfs, or an overlay in memory, a device forgets acknowledged changes when it reboots. With demote, the status says so, and the device counts for no quorum that the voters with a disk can form without it (see docs/read-only.md). allow is for experiments.",
+	"volatile_storage":           "On a tmpfs, or an overlay in memory, a device forgets acknowledged changes when it reboots. With demote, the status says so, and the device counts for no quorum that the voters with a disk can form without it (see docs/operate/read-only.md). allow is for experiments.",
 	"dead_after":                 "At least 4 times timing.election; the default grows to that. The silent device loses its vote only while most devices are alive and another device is ready. When it returns, it gets a vote again if one is free.",
-	"timing.heartbeat":           "20ms to 1m. The same on all devices. Each heartbeat costs one packet to each device and one back. Above 1s, probes and the thresholds of silence follow it (see docs/mqtt.md).",
+	"timing.heartbeat":           "20ms to 1m. The same on all devices. Each heartbeat costs one packet to each device and one back. Above 1s, probes and the thresholds of silence follow it (see docs/operate/mqtt.md).",
 	"timing.election":            "At least twice timing.heartbeat. If the default is too short for that, it becomes three heartbeats, and at least 3s. The same on all devices. On a good network a dead leader is replaced earlier. Use a longer time if leaders that work are replaced.",
 	"limits.command_bytes":       "Up to 1048576. The same on all devices.",
 	"limits.log_bytes":           "At a quarter of this size, a snapshot replaces the old part of the log. At the full size, changes are refused. While a device catches up from a snapshot, the log of the leader may exceed this size by that of the snapshot, and commands above 1 KiB wait if they outrun the device. If you raise it, also raise GOMEMLIMIT= of the service, and MemoryMax= on small devices.",
 	"limits.watch_history_bytes": "A watcher that asks for older changes gets the error `compacted`.",
-	"on_alarm":                   "Set it on every device. docs/alarms.md has examples.",
-	"home_assistant":             "For example mqtt://USER:PASSWORD@192.168.1.10. Without a user here or in home_assistant_user, mqtt.user and mqtt.password_file are used; mqtt://@HOST means no login. Set it on every device. See docs/home-assistant.md.",
-	"bridge.broker":              "The login is that of bridge.user, or else that in the URL, or else that of mqtt.user. See docs/bridge.md.",
+	"on_alarm":                   "Set it on every device. docs/operate/alarms.md has examples.",
+	"home_assistant":             "For example mqtt://USER:PASSWORD@192.168.1.10. Without a user here or in home_assistant_user, mqtt.user and mqtt.password_file are used; mqtt://@HOST means no login. Set it on every device. See docs/operate/home-assistant.md.",
+	"bridge.broker":              "The login is that of bridge.user, or else that in the URL, or else that of mqtt.user. See docs/programs/bridge.md.",
 	"home_assistant_user":        "It replaces a login in the URL, and mqtt.user.",
 	"bridge.user":                "It replaces every other login. Without it and without bridge.broker, the bridge logs in as for home_assistant.",
 	"udp.batches":                "Batches save processor time. If a network driver or a filter loses them, the agent sends single packets, and tries batches again after 2s to 10m. `edgeraft doctor` finds that fault, and false ends the tries.",
@@ -55,8 +55,8 @@ var settingNotes = map[string]string{
 
 // generated has the files, below the root of the repository, and the functions that make them.
 var generated = map[string]func(*testing.T) []byte{
-	"docs/configuration.md":   func(*testing.T) []byte { return configurationPage() },
-	"docs/commands.md":        func(*testing.T) []byte { return commandsPage() },
+	"docs/reference/configuration.md":   func(*testing.T) []byte { return configurationPage() },
+	"docs/reference/commands.md":        func(*testing.T) []byte { return commandsPage() },
 	"packaging/edgeraft.toml": func(*testing.T) []byte { return defaultFile() },
 	"packaging/edgeraft.1":    manPage,
 }

@@ -18,12 +18,12 @@ var (
 
 // TestCommandLinesOnPages understands every command line of the pages and of the help, but runs none.
 func TestCommandLinesOnPages(t *testing.T) {
-	pages, err := filepath.Glob("../../docs/*.md")
+	pages, err := filepath.Glob("../../docs/*/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	blocks, sentences := map[string]string{}, map[string]string{}
-	for _, page := range append(pages, "../../README.md", "../../ARCHITECTURE.md") {
+	for _, page := range append(pages, "../../README.md", "../../docs/README.md", "../../TESTING.md", "../../ARCHITECTURE.md") {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-// newcomer types docs/getting-started.md as an ordinary user with sudo.
+// newcomer types docs/start/getting-started.md as an ordinary user with sudo.
 type newcomer struct {
 	t          *testing.T
 	machines   []*Machine
@@ -81,7 +81,7 @@ func newNewcomer(t *testing.T, net *lab.Network, suite, deb string) *newcomer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile("../../docs/getting-started.md")
+	page, err := os.ReadFile("../../docs/start/getting-started.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -38,10 +38,10 @@ func (s *Site) Between(page, from, to string) string {
 	return text
 }
 
-// TypeRecipe runs the commands of a section of docs/recipes.md as the user pi.
+// TypeRecipe runs the commands of a section of docs/failover/recipes.md as the user pi.
 func (s *Site) TypeRecipe(title string) {
 	places := map[string][]*Machine{"# on each device": s.Machines, "# on the first device": s.Machines[:1], "# on each standby": s.Machines[1:]}
-	for i, block := range strings.Split(s.Between("recipes.md", "\n## "+title+"\n", "\n## "), "```\n") {
+	for i, block := range strings.Split(s.Between("failover/recipes.md", "\n## "+title+"\n", "\n## "), "```\n") {
 		if i%2 == 0 {
 			continue
 		}

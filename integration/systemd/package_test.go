@@ -123,19 +123,19 @@ func (l *life) access() {
 	}
 }
 
-// firstExample finds the first example of docs/python.md, after the commands that install the module.
+// firstExample finds the first example of docs/programs/python.md, after the commands that install the module.
 var firstExample = regexp.MustCompile("(?s)```\n(sudo apt install .*?)\n```\n.*?```python\n(.*?)```\n```output\n(.*?)```")
 
-// python installs the Python module, and runs the first example of docs/python.md as a user of the
+// python installs the Python module, and runs the first example of docs/programs/python.md as a user of the
 // group.
 func (l *life) python() {
-	page, err := os.ReadFile("../../docs/python.md")
+	page, err := os.ReadFile("../../docs/programs/python.md")
 	if err != nil {
 		l.t.Fatal(err)
 	}
 	example := firstExample.FindStringSubmatch(string(page))
 	if example == nil {
-		l.t.Fatal("docs/python.md does not begin with an installation and an example")
+		l.t.Fatal("docs/programs/python.md does not begin with an installation and an example")
 	}
 	install, code, output := example[1], example[2], example[3]
 	m := l.machines[0]
@@ -143,7 +143,7 @@ func (l *life) python() {
 	m.Put(filepath.Join(filepath.Dir(l.old), deb), "/root/"+deb)
 	m.must("sh", "-ec", "cd /root\n"+install)
 	if got := m.must("runuser", "-u", "pi", "--", "python3", "-c", code); got+"\n" != output {
-		l.t.Errorf("the first example of docs/python.md prints %q", got)
+		l.t.Errorf("the first example of docs/programs/python.md prints %q", got)
 	}
 	if got := l.machines[2].must("edgeraft", "get", "greenhouse/temperature"); got != "21.5" {
 		l.t.Errorf("the value on another machine is %q", got)

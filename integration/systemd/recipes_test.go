@@ -9,7 +9,7 @@ import (
 )
 
 func (s *Site) typeRecipes() {
-	for line := range strings.Lines(s.page("recipes.md")) {
+	for line := range strings.Lines(s.page("failover/recipes.md")) {
 		title, isTitle := strings.CutPrefix(strings.TrimSpace(line), "## ")
 		if isTitle && !slices.Contains([]string{RecipeHomeProject, RecipeHomeUnit, RecipeZigbee}, title) {
 			s.TypeRecipe(title)

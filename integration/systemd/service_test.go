@@ -149,7 +149,7 @@ func services(t *testing.T, all []*Machine) {
 	}
 }
 
-// startContained runs a program as docs/locks.md recommends for Docker. The wrapper is the first
+// startContained runs a program as docs/failover/locks.md recommends for Docker. The wrapper is the first
 // Process of a container, and its guard runs in the same container. startContained stops the
 // wrapper, and returns the process ID of the program. The guard has to kill that program.
 func (m *Machine) startContained() (program string) {

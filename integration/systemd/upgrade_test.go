@@ -93,7 +93,7 @@ func TestMosquittoThroughUpgrade(t *testing.T) {
 	}
 }
 
-// The steps of docs/upgrading.md, with the packages' users and paths. Release 0.1 kept its key in /etc.
+// The steps of docs/operate/upgrading.md, with the packages' users and paths. Release 0.1 kept its key in /etc.
 func TestPackageOfFirstRelease(t *testing.T) {
 	t.Parallel()
 	NeedSystemd(t)

@@ -77,7 +77,7 @@ func ForProgram(dir string, settings map[string]string) (Config, error) {
 		if s, ok := FindSetting(key); ok {
 			l.fail(l.set(s, settings[key], "Config.Settings"))
 		} else {
-			l.fail(fmt.Errorf("there is no setting %.80q; docs/configuration.md lists them", key))
+			l.fail(fmt.Errorf("there is no setting %.80q; docs/reference/configuration.md lists them", key))
 		}
 	}
 	err = l.finish() // it changes the configuration

@@ -34,7 +34,7 @@ var brokerRemedies = map[mqttcomms.Fault]brokerRemedy{
 	mqttcomms.FaultClientID:    {Note, "the broker lets only client IDs in that it knows, so what a device may do could not be tried; allow them, or look at edgeraft status", ""},
 	mqttcomms.FaultProtocol:    {Error, "use a broker that speaks MQTT 5, such as Mosquitto 2", ""},
 	mqttcomms.FaultConnect:     {Error, "the broker's log tells more", ""},
-	mqttcomms.FaultRights:      {Error, "allow it in the broker's access control list, as in docs/mqtt.md", ""},
+	mqttcomms.FaultRights:      {Error, "allow it in the broker's access control list, as in docs/operate/mqtt.md", ""},
 }
 
 // judgeBroker judges the test of one broker.

@@ -4,7 +4,7 @@ import "github.com/edgeraft/edgeraft/app/api"
 
 func bridgeFailed(f *Facts) []found {
 	return f.when(f.Device.BridgeError != "", f.self()+" cannot keep the topics at the MQTT broker up to date.",
-		"bridge: "+f.Device.BridgeError+".", "sudo edgeraft doctor   (it tries the login; if that works, compare the broker's settings with docs/bridge.md)")
+		"bridge: "+f.Device.BridgeError+".", "sudo edgeraft doctor   (it tries the login; if that works, compare the broker's settings with docs/programs/bridge.md)")
 }
 
 func bridgeRefused(f *Facts) []found {

@@ -191,7 +191,7 @@ func mqttRefused(f *Facts) []found {
 		return nil
 	}
 	return f.one("The MQTT broker does not allow "+f.self()+" what it needs.",
-		fmt.Sprintf("It refuses %s to the client %s. docs/mqtt.md has the lines for its access control.", strings.Join(f.Status.MQTT.Refused, ", "), f.Status.Node.ID),
+		fmt.Sprintf("It refuses %s to the client %s. docs/operate/mqtt.md has the lines for its access control.", strings.Join(f.Status.MQTT.Refused, ", "), f.Status.Node.ID),
 		"sudo nano /etc/mosquitto/acl   (on the broker)")
 }
 

@@ -3,7 +3,7 @@
 // findings with the same text.
 //
 // A rule is a function of Facts and uses no other data. To add a finding, add one entry to a table
-// and one row to docs/findings.md.
+// and one row to docs/reference/findings.md.
 //
 // Every device gives the same answer. Only the leader hears all members. So each follower reports
 // its own findings to the leader, and the leader sends all reports and the list of silent members

@@ -260,9 +260,9 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// docs/findings.md has every finding once, with its level.
+// docs/reference/findings.md has every finding once, with its level.
 func TestEveryFindingIsDocumented(t *testing.T) {
-	doc, err := os.ReadFile("../../../docs/findings.md")
+	doc, err := os.ReadFile("../../../docs/reference/findings.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -272,12 +272,12 @@ func TestEveryFindingIsDocumented(t *testing.T) {
 	}
 	for _, e := range slices.Concat(offline, online) {
 		if rows[e.code] != e.level {
-			t.Errorf("docs/findings.md needs this row: | `%s` | %s | MEANING |", e.code, e.level)
+			t.Errorf("docs/reference/findings.md needs this row: | `%s` | %s | MEANING |", e.code, e.level)
 		}
 		delete(rows, e.code)
 	}
 	for code := range rows {
-		t.Errorf("docs/findings.md has %s, and no table has it", code)
+		t.Errorf("docs/reference/findings.md has %s, and no table has it", code)
 	}
 }
 

@@ -15,10 +15,10 @@ func TestLibraryPageShowsTheExample(t *testing.T) {
 		}
 		return string(text)
 	}
-	page := read("docs/library.md")
+	page := read("docs/programs/go.md")
 	for _, path := range []string{"examples/embed/raftonly/main.go", "examples/embed/raftonly/parts_test.go"} {
 		if !strings.Contains(page, "```go\n"+read(path)+"```\n") {
-			t.Errorf("docs/library.md has no code block that equals %s", path)
+			t.Errorf("docs/programs/go.md has no code block that equals %s", path)
 		}
 	}
 }

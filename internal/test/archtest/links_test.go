@@ -111,13 +111,13 @@ func TestLinksComplain(t *testing.T) {
 	}
 }
 
-// TestMetricsPage checks that docs/metrics.md has a row for each metric.
+// TestMetricsPage checks that docs/reference/metrics.md has a row for each metric.
 func TestMetricsPage(t *testing.T) {
 	source, err := os.ReadFile(filepath.Join(root, "app/metrics.go"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile(filepath.Join(root, "docs/metrics.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs/reference/metrics.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,7 +127,7 @@ func TestMetricsPage(t *testing.T) {
 	}
 	for _, m := range metrics {
 		if row := fmt.Sprintf("| `%s` | %s | %s |\n", m[1], m[2], m[3]); !strings.Contains(string(page), row) {
-			t.Errorf("docs/metrics.md lacks this row:\n%s", row)
+			t.Errorf("docs/reference/metrics.md lacks this row:\n%s", row)
 		}
 	}
 }

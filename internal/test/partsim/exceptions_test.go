@@ -7,7 +7,7 @@ import (
 )
 
 func TestManualPrintsEachException(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/restarts.md")
+	page, err := os.ReadFile("../../../docs/failover/restarts.md")
 	if err != nil {
 		t.Fatal(err)
 	}
