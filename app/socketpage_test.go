@@ -10,21 +10,22 @@ import (
 
 // The fields of the status are checked in package api.
 func TestSocketPageHasEveryRouteAndErrorCode(t *testing.T) {
-	var page []byte
-	for _, name := range []string{"programs/http.md", "reference/object-protocol.md", "programs/queues.md"} {
-		text, err := os.ReadFile("../docs/" + name)
+	read := func(name string) []byte {
+		text, err := os.ReadFile("../docs/reference/" + name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		page = append(page, text...)
+		return text
 	}
+	routePages := append(read("routes.md"), read("object-rules.md")...)
+	errorPage := read("limits.md")
 	for path := range routesByTemplate() {
 		written, action, _ := strings.Cut(path, "{")
 		if _, action, found := strings.Cut(action, "/"); found {
 			written = "/" + action // the tables of locks, queues and objects leave out the common part
 		}
-		if !regexp.MustCompile(written + `\b`).Match(page) {
-			t.Errorf("add the route %s to docs/programs/http.md", path)
+		if !regexp.MustCompile(written + `\b`).Match(routePages) {
+			t.Errorf("add the route %s to docs/reference/routes.md", path)
 		}
 	}
 	source, err := os.ReadFile("api/api.go")
@@ -36,8 +37,8 @@ func TestSocketPageHasEveryRouteAndErrorCode(t *testing.T) {
 		t.Errorf("only %d error codes were found", len(codes))
 	}
 	for _, code := range codes {
-		if !bytes.Contains(page, []byte("`"+string(code[1])+"`")) {
-			t.Errorf("add the error code %s to docs/programs/http.md", code[1])
+		if !bytes.Contains(errorPage, []byte("`"+string(code[1])+"`")) {
+			t.Errorf("add the error code %s to docs/reference/limits.md", code[1])
 		}
 	}
 }

@@ -5,7 +5,7 @@ info:
   license: {name: Apache-2.0}
   description: |
     The calls for programs, on the Unix socket /run/edgeraft/edgeraft.sock. Every device accepts every call.
-    socket.md, queue.md and object-protocol.md have the rules that span several calls, and the administrators' calls.
+    reference/routes.md and reference/object-rules.md have the rules that span several calls, and the administrators' calls.
 
     Answers may gain fields, so ignore those that you do not know. Unknown query parameters are refused.
     Bytes in JSON are `value` if they are UTF-8, and otherwise `value_base64`.
@@ -366,7 +366,7 @@ paths:
           schema: {type: integer, minimum: 1, maximum: 1000}
         - name: outbox
           in: query
-          description: Without a quorum, keep the job on this device and forward it later. See outbox.md.
+          description: Without a quorum, keep the job on this device and forward it later. See programs/outbox.md.
           schema: {type: boolean}
         - name: after
           in: query
@@ -1328,7 +1328,7 @@ components:
         status: {type: string, enum: [ok]}
     Status:
       type: object
-      description: socket.md lists the other fields.
+      description: reference/status.md lists the other fields.
       additionalProperties: true
       required: [answer, findings, version, uptime_ms, node, cluster, members, locks]
       properties:
@@ -1352,7 +1352,7 @@ components:
         detail: {type: string}
     Finding:
       type: object
-      description: socket.md lists the other fields.
+      description: reference/status.md lists the other fields.
       additionalProperties: true
       required: [code, level, text]
       properties:
@@ -1365,7 +1365,7 @@ components:
         next: {type: string, description: The command to type.}
     Node:
       type: object
-      description: socket.md lists the other fields.
+      description: reference/status.md lists the other fields.
       additionalProperties: true
       required: [id, name, state, role, term, applied]
       properties:
@@ -1377,7 +1377,7 @@ components:
         applied: {type: integer, format: int64}
     Cluster:
       type: object
-      description: socket.md lists the other fields.
+      description: reference/status.md lists the other fields.
       additionalProperties: true
       required: [name]
       properties:

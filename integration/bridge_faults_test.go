@@ -77,7 +77,7 @@ func TestBridgeOutlivesItsDevice(t *testing.T) {
 	b.awaitTopics("offline", map[string]string{"house/pump": "after"})
 }
 
-// commandsOf reads the messages at the topic commands as docs/programs/bridge.md tells a client to.
+// commandsOf reads the messages at the topic commands as docs/reference/program-rules.md tells a client to.
 func commandsOf(t *testing.T, messages *collector) (values []string) {
 	t.Helper()
 	var last uint64

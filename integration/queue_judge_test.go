@@ -61,7 +61,7 @@ func (j jobJournal) read(t *testing.T) (steps []jobStep) {
 	return steps
 }
 
-// jobJudge checks the promises of docs/programs/queues.md on a journal. Its maps are by ID.
+// jobJudge checks the promises of docs/reference/program-rules.md on a journal. Its maps are by ID.
 type jobJudge struct {
 	seen        map[string]map[string]jobStep // the last step of each kind
 	running     map[string]jobStep

@@ -1,4 +1,4 @@
-"""The entries in the log of an object, as docs/reference/object-protocol.md describes them. They are stored, so they never change.
+"""The entries in the log of an object, as docs/reference/object-rules.md describes them. They are stored, so they never change.
 
 Every program must read an entry alike. So its first bytes decide whether it is a step, and nothing here depends on the
 program's classes or on the limits of its interpreter.

@@ -12,7 +12,7 @@ Value = Union[str, bytes, bytearray, int, float, Dict[str, Any], List[Any], None
 
 
 class Error(Exception):
-    """The agent refused a call or does not answer. docs/programs/http.md lists the codes."""
+    """The agent refused a call or does not answer. docs/reference/limits.md lists the codes."""
 
     def __init__(self, code: str, message: str, retry_after: float = 0, resume_from: int = 0) -> None:
         super().__init__(message)
