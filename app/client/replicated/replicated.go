@@ -1,10 +1,3 @@
-// Package replicated keeps the state of a Go program the same on all devices, beside the packaged agent.
-// The agent stores the program's checkpoint and every later command, so the program gets its state back
-// on any device and at any time.
-//
-//	notes, err := replicated.Open(ctx, client.New(socket), "notes", app, replicated.Options{})
-//	result, err := notes.Propose(ctx, []byte("buy milk"))
-//	err = notes.Read(ctx, func() { ... })
 package replicated
 
 import (
