@@ -10,4 +10,18 @@
 // Expire does all periodic work (upkeep.go): it checks the packs, frees room (room.go), and converts (migrate.go).
 // A removal frees no room while its point lasts (removals.go), and a restore takes those files back (recovery.go).
 // A state is read on request (check.go), and gets what it lacks from other devices (wants.go).
+//
+// # States that borrow
+//
+// For its restore points, a standby packs a second, compressed copy of the files, the most recently changed ones first.
+// Their uncompressed size has two limits, which retention.LimitsOf computes:
+//
+//   - three eighths of the room that would be free without the restore points, not counting the reserve of 128 MiB;
+//   - about ten times the device's memory, because the catalog of the packs may take a twelfth of that memory.
+//
+// A restore point borrows the remaining files from the folders. A kept state never borrows.
+//
+// A point also borrows while the second copy is being made. A new standby, or a holder that returns from a failure, packs
+// the first GiB before it is ready, and the rest in the background. A holder that has handed over packs its changes in
+// the background.
 package saved

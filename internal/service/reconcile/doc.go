@@ -21,6 +21,18 @@
 //	                      ▲   ▼
 //	                      Paused
 //
+// # How a stop is heard
+//
+// Rule 1 also covers the stop of a part that has already ended, as in an outage. Neither systemd nor dockerd records
+// such a stop, so the last holder listens for the command, and passes it to Decide as a Command.
+//
+//   - While a unit is down, package systemd keeps units named edgeraft-listener-*, which have no process. They record a
+//     start or a stop of the unit, and a stop of a unit that it requires (requests.go).
+//   - For containers, package compose reads the command line each time docker or docker-compose starts on the device
+//     (listener.go). That needs fanotify, without which only `docker compose down` is noticed. It passes over a command
+//     for another daemon, and one that Docker rejects. A stop through Docker's API has no command line, and counts only
+//     once the files have changed.
+//
 // # What the driver must do
 //
 //   - Call Decide after each change, and at Plan.Next. Gather the Facts in this order: Results and Busy, Commands,
