@@ -23,7 +23,7 @@ import (
 var rightHelp = map[access.Right]string{
 	access.Read:    "allow reading, listing and watching the keys that begin with `PREFIX`",
 	access.Write:   "allow setting and deleting the keys that begin with `PREFIX`",
-	access.Lock:    "allow holding the lock `NAME`, and running the job of that name",
+	access.Lock:    "allow holding the lock `NAME`, and running the cron job of that name",
 	access.Object:  "allow every call on the replicated object `NAME`",
 	access.Queue:   "allow every call on the queue `NAME`: put, work, list, retry and drop",
 	access.Enqueue: "allow only putting jobs into the queue `NAME`",

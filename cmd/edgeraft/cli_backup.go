@@ -204,7 +204,7 @@ func (inv *invocation) agreeToRestore(ctx context.Context, status api.Status, h 
 	fmt.Fprintf(out, "It replaces all keys (%d) that the cluster %s has at index %d, on all its devices. They are lost\nunless you take a backup first.\n",
 		status.State.Keys, format.Printable(status.Cluster.Name), status.Node.Applied)
 	if len(status.Queues) > 0 {
-		fmt.Fprintln(out, "The same goes for these jobs:")
+		fmt.Fprintln(out, "The same goes for these queue jobs:")
 		printQueues(out, status.Queues)
 	}
 	if len(status.Locks) > 0 {

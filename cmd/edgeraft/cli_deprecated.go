@@ -20,7 +20,7 @@ import (
 const unlisted = ""
 
 // addDeprecatedFlags adds the flags that the command had in release 0.1, and returns an action that
-// serves them. docs/operate/upgrading.md lists them.
+// serves them. docs/reference/older-releases.md lists them.
 func (inv *invocation) addDeprecatedFlags(fs *flag.FlagSet, act action) action {
 	name := inv.command.name
 	if inv.command.scope.settings() || name == "keygen" || name == "recover" {

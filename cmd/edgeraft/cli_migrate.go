@@ -13,7 +13,7 @@ import (
 
 var migrateCommand = command{
 	name: "migrate", args: "[FILE...]", max: raft.MaxMembers, scope: scopeLocal, json: true,
-	summary: "continue a cluster of release 0.1 with all its data",
+	summary: "continue a cluster of the first release with all its data",
 	details: "Install the new version on all devices first. Each keeps its old log as log.db.623af0f in its data directory. Then run\n" +
 		"this command on ONE device, with copies of that file from enough others to make a quorum. The\n" +
 		"cluster continues with the newest log, and the other devices join it. A single device needs no command.",

@@ -16,7 +16,7 @@ import (
 
 var onceCommand = command{
 	name: "once", args: "NAME -- COMMAND...", min: 2, max: maxWords, scope: scopeAgent,
-	summary: "run a scheduled job on one device only, or on one device after the other",
+	summary: "run a cron job on one device only, or on one device after the other",
 	details: "Put the same line into the crontab of every device. The first device runs the command. On the others, `once` ends\n" +
 		"with exit code 0. It allows the next run after 90 % of the time, because clocks differ.\n" +
 		"With --until-healthy, every device runs the command, one after the other, and may restart. The next device waits until\n" +

@@ -117,7 +117,7 @@ var queueListCommand = command{
 
 var queueRetryCommand = command{
 	name: "queue retry", args: "NAME [ID|STATE]", min: 1, max: 2, scope: scopeAgent, json: true,
-	summary: "give the failed jobs of a queue their attempts anew, and print how many",
+	summary: "retry the failed jobs of a queue, and print how many",
 	details: "With an ID, this is for that job alone. With the state paused, it ends the pauses after failures.",
 	example: "edgeraft queue retry water\nedgeraft queue retry water 17",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {

@@ -101,7 +101,7 @@ func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 		"it gets no SIGTERM, so hardware stays as it is, and a write that is under way may end after a standby has started")
 	fast := fs.Bool("fast", false, "--freeze, and a failover about 2 s after a power cut, for wired devices; a cable that is out for 2 s then moves the service. "+
 		"If supervisor and guard both hang on a device that is cut off, a second copy may run for a moment, with its IP sockets blocked")
-	meant := listFlag(fs, "accept", "a `PATH`, variable or program in which the devices differ on purpose, or a dependent unit that is to stay; each use adds one")
+	meant := listFlag(fs, "accept", "the difference or risk that a message reports for `NAME`, such as a path, variable, image or unit, is intended; each use adds one (docs/reference/service-rules.md lists all kinds)")
 	fetch := fs.Bool("fetch", false, "on a standby, first show and take the holder's Compose files and env files, and pull its images; replaced files are kept")
 	allowFetch := fs.Bool("allow-fetch", false, "let root on the other devices get this device's Compose files and env files with --fetch, and so their passwords")
 	allowPull := fs.Bool("allow-pull", false, "let this device pull the images that the holder runs, now and after each prune or update")

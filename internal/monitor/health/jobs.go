@@ -28,7 +28,7 @@ func jobFailed(f *Facts) (all []found) {
 		all = append(all, found{
 			device:  f.nameOf(member),
 			subject: job,
-			text:    fmt.Sprintf("The job %s could not start on %s.", job, f.nameOf(member)),
+			text:    fmt.Sprintf("The cron job %s could not start on %s.", job, f.nameOf(member)),
 			detail:  "Its error: " + j.Cause,
 			next:    format.Command("edgeraft delete %s", j.Key) + "   (to dismiss this before its next run)",
 		})

@@ -47,7 +47,7 @@ var kindsOfCauses = map[string]warningKind{
 	api.CauseUnaccepted:    {title: "DEVICE has not accepted the new definition of SERVICE."},
 	api.CauseStaysBehind:   {title: "A failover would leave data of SERVICE behind on DEVICE."},
 	api.CauseDependent:     {title: "A unit on DEVICE depends on SERVICE, which is elsewhere."},
-	api.CauseJobUngated:    {title: "A job on DEVICE may run without SERVICE."},
+	api.CauseJobUngated:    {title: "A unit on DEVICE may run without SERVICE."},
 	api.CauseStartedByHand: {title: "Containers of SERVICE were started by hand on DEVICE."},
 	api.CauseChangeUnused:  {title: "A change of SERVICE on DEVICE is not in use."},
 	api.CauseUnfencedKey:   {title: "A part of SERVICE may go on running after a failover.", extent: wholeService},

@@ -91,7 +91,7 @@ type objection struct {
 // unfencedKeys has the other keys of the schema.
 var unfencedKeys = map[string]objection{
 	// Compose gives the container of the hook no cgroup_parent.
-	"services.*.pre_start": {reason: "runs a container outside the fence, which may go on writing after a failover (a job that the part awaits with depends_on is fenced)"},
+	"services.*.pre_start": {reason: "runs a container outside the fence, which may go on writing after a failover (a one-off container that the part awaits with depends_on is fenced)"},
 	"services.*.provider":  {reason: "runs a plugin in place of a container, which edgeraft can neither fence nor watch", final: true},
 	"services.*.models":    modelRunner,
 	"models":               modelRunner,

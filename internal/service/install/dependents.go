@@ -37,7 +37,7 @@ func (d *Device) lookAtDependents(ctx context.Context, draft *draft) error {
 func (d *Device) warnUngated(ctx context.Context, spec service.Spec) {
 	all, err := d.Systemd.Dependents(ctx, spec)
 	if err != nil {
-		d.Say("Jobs that require %s may now run without it: %v; see: systemctl list-timers", spec.Name, err)
+		d.Say("Units that require %s may now run without it: %v; see: systemctl list-timers", spec.Name, err)
 	}
 	for _, dependent := range all {
 		if note := dependent.RemovalNote(spec.Name); note != "" {

@@ -30,7 +30,7 @@ func (i *inspector) tendDependents(ctx context.Context) []string {
 func (i *inspector) dependentWarnings(ctx context.Context) (all []api.ServiceWarning) {
 	if err := i.dependents.ungated; err != nil {
 		all = append(all, api.ServiceWarning{
-			Cause: api.CauseJobUngated, Text: "a job that requires it may run without it: " + err.Error(), Next: "sudo edgeraft service add " + i.name,
+			Cause: api.CauseJobUngated, Text: "a unit that requires it may run without it: " + err.Error(), Next: "sudo edgeraft service add " + i.name,
 		})
 	}
 	if i.reporter.Holds() || i.stopped() {

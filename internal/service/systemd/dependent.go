@@ -168,13 +168,13 @@ func Stranded(all []Dependent, at Place, holder profile.Holder) (warnings []api.
 			warnings = append(warnings, d.torn(at, holder.Name))
 			continue
 		case lacking:
-			text = fmt.Sprintf("%s runs nowhere, because %s has the service but not this job", d.label(), holder.Name)
+			text = fmt.Sprintf("%s runs nowhere, because %s has the service but not this unit", d.label(), holder.Name)
 		default:
 			continue
 		}
 		next := format.Command("sudo edgeraft service add %s --accept %s   if that is meant", at.Service, d.Name)
 		if d.Job && d.Needs { // --accept would let it run without the service
-			next = format.Command("sudo edgeraft service move %s %s   until each device has the job", at.Service, at.Device)
+			next = format.Command("sudo edgeraft service move %s %s   until each device has the unit", at.Service, at.Device)
 		}
 		warnings = append(warnings, api.ServiceWarning{Cause: api.CauseDependent, Subject: d.Name, Text: text + ". " + d.cures(at), Next: next})
 	}

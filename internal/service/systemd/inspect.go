@@ -196,7 +196,7 @@ func (d Description) Refusal() error {
 	}
 	switch {
 	case d.Oneshot && !d.remains:
-		return fmt.Errorf("%s runs and ends (Type=oneshot); for a job on one device type: edgeraft once --help", d.Name)
+		return fmt.Errorf("%s runs and ends (Type=oneshot); for a cron job on one device type: edgeraft once --help", d.Name)
 	case len(d.triggers) > 0:
 		return fmt.Errorf("%s starts %s when needed, also on a standby; first type: sudo systemctl disable --now %[1]s", d.triggers[0], d.Name)
 	}

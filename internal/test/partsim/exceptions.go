@@ -22,7 +22,7 @@ var (
 	hooked = Exception{"Hooks",
 		"If the tag of a part with a `pre_start` hook has moved, the project follows its tags at its next start."}
 	unfinished = Exception{"Migrations",
-		"A job runs again when the whole service starts. If a migration fails or is killed, the parts that need it wait for `docker compose up -d`."}
+		"A one-off container runs again when the whole service starts. If a migration fails or is killed, the parts that need it wait for `docker compose up -d`."}
 	edited = Exception{"Changed files",
 		"If you change the data of a Compose project while the service is down, its parts wait for you."}
 	recreated = Exception{"Recreated containers",
