@@ -17,8 +17,8 @@ ci: # every test, none skipped; needs root
 lint:
 	scripts/test.sh format vet lint
 
-generate: # the pages of commands and settings, the man page and the packaged configuration
-	go test ./cmd/edgeraft -run Generated -update
+generate: # the generated pages of docs/reference, the man page and the packaged configuration
+	go test ./cmd/edgeraft ./app ./internal/monitor/health -run '^TestGenerated' -update
 
 vuln: # known vulnerabilities in the code that edgeraft calls; needs the internet
 	go run golang.org/x/vuln/cmd/govulncheck@latest ./...

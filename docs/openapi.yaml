@@ -1164,20 +1164,20 @@ components:
       type: object
       required: [name, state, since_ms]
       properties:
-        name: {type: string}
-        state: {type: string, description: "One of held, free, stopped and unknown."}
-        since_ms: {type: integer, format: int64}
-        owner: {type: string, description: The ID of the holder's device.}
-        owner_name: {type: string}
+        name: {type: string, description: Its name.}
+        owner: {type: string, description: The ID of the holder.}
+        owner_name: {type: string, description: The name of the holder.}
         token: {type: integer, format: int64, description: The fencing token.}
-        ttl_ms: {type: integer, format: int64}
+        ttl_ms: {type: integer, format: int64, description: The TTL.}
         lease_ms: {type: integer, format: int64, description: "A short lease, which replaces the TTL for the holder."}
-        no_lease: {type: string, description: Why there is no short lease.}
-        address: {type: string}
+        no_lease: {type: string, description: "In the answer to a call that asks for a short lease, why there is none."}
+        address: {type: string, description: The virtual IP.}
+        state: {type: string, description: "`held` or `free`. Without a leader, a held lock is `stopped` on the holder after its TTL, unless it is pinned, and `unknown` elsewhere after 3 s."}
+        since_ms: {type: integer, format: int64, description: The time for which it has had that state.}
         successor: {type: string, description: The device to which the holder should hand over.}
-        pin: {type: integer, format: int64}
-        lost_by: {type: string}
-        waiting: {type: array, items: {type: string}}
+        pin: {type: integer, format: int64, description: "The number of its pin, if it is pinned."}
+        lost_by: {type: string, description: "The name of the previous holder, if its lease expired."}
+        waiting: {type: array, items: {type: string}, description: The names of the other devices that wait for the lock.}
     Locks:
       type: object
       required: [locks]
@@ -1187,18 +1187,18 @@ components:
       type: object
       required: [name, waiting, running, paused, failed, bytes]
       properties:
-        name: {type: string}
-        waiting: {type: integer, format: int64}
-        running: {type: integer, format: int64}
-        paused: {type: integer, format: int64}
-        failed: {type: integer, format: int64}
-        bytes: {type: integer, format: int64}
+        name: {type: string, description: Its name.}
+        waiting: {type: integer, format: int64, description: The number of jobs that wait for a worker.}
+        running: {type: integer, format: int64, description: The number of jobs that a worker has.}
+        paused: {type: integer, format: int64, description: The number of jobs that pause after a failed attempt.}
+        failed: {type: integer, format: int64, description: The number of jobs that are set aside.}
+        bytes: {type: integer, format: int64, description: The size of its jobs.}
         full: {type: boolean, description: "It refuses jobs, or nearly does."}
-        scheduled: {type: integer, format: int64}
-        untracked: {type: boolean, description: Workers and ages are unknown until all members are upgraded.}
-        workers: {type: integer, format: int64}
+        scheduled: {type: integer, format: int64, description: The number of jobs for later.}
+        untracked: {type: boolean, description: Workers and times are unknown until all members are upgraded.}
+        workers: {type: integer, format: int64, description: The number of its workers.}
         oldest_ms: {type: integer, format: int64, description: "The age of the oldest job that is waiting, running or paused."}
-        still_ms: {type: integer, format: int64, description: "For so long there have been such jobs, and no present worker has got or ended one."}
+        still_ms: {type: integer, format: int64, description: "The time for which there have been such jobs, and no present worker has begun or finished one."}
         running_ms: {type: integer, format: int64, description: The longest time for which a worker has had its present job.}
     Queues:
       type: object
@@ -1248,24 +1248,24 @@ components:
       type: object
       required: [name, lineage, number, version, checkpoint, checkpoint_bytes, command_bytes, limit_bytes]
       properties:
-        name: {type: string}
-        lineage: {type: string, description: "It changes with a delete, a restore and a recovery."}
-        number: {type: integer, format: int64, description: Of the newest command.}
-        version: {type: integer, format: int64}
-        checkpoint: {type: integer, format: int64, description: The number of the last command in it.}
-        checkpoint_bytes: {type: integer, format: int64}
-        command_bytes: {type: integer, format: int64}
-        limit_bytes: {type: integer, format: int64}
-        differing: {type: array, items: {type: string}}
-        encoding: {type: string}
-        stopped: {type: array, items: {$ref: "#/components/schemas/ObjectReport"}}
-        unsure: {type: array, items: {$ref: "#/components/schemas/ObjectReport"}}
+        name: {type: string, description: Its name.}
+        lineage: {type: string, description: "The history within which the numbers count. It changes with a delete, a restore and a recovery."}
+        number: {type: integer, format: int64, description: The number of its newest command.}
+        version: {type: integer, format: int64, description: The version of its code that is in force.}
+        checkpoint: {type: integer, format: int64, description: The number of the last command in its checkpoint.}
+        checkpoint_bytes: {type: integer, format: int64, description: The size of the checkpoint.}
+        command_bytes: {type: integer, format: int64, description: The size of the later commands.}
+        limit_bytes: {type: integer, format: int64, description: The limit for that size.}
+        differing: {type: array, items: {type: string}, description: The IDs of the devices whose state differed.}
+        encoding: {type: string, description: "The encoding, as its first program has named it."}
+        stopped: {type: array, items: {$ref: "#/components/schemas/ObjectReport"}, description: The reports of programs that cannot go on.}
+        unsure: {type: array, items: {$ref: "#/components/schemas/ObjectReport"}, description: The reports of programs that may have lost a change.}
     ObjectReport:
       type: object
       required: [device, reason]
       properties:
-        device: {type: string}
-        reason: {type: string}
+        device: {type: string, description: The ID of the program's device.}
+        reason: {type: string, description: "The reason, as the program gave it."}
     Objects:
       type: object
       required: [objects]
@@ -1328,62 +1328,400 @@ components:
         status: {type: string, enum: [ok]}
     Status:
       type: object
-      description: reference/status.md lists the other fields.
-      additionalProperties: true
       required: [answer, findings, version, uptime_ms, node, cluster, members, locks]
       properties:
-        grant: {type: string, description: Only at a limited socket. The fields that it may not show are empty or 0.}
+        grant: {type: string, description: "At [a limited socket](programs/access.md), the name of its grant. The fields that it may not show are empty or 0."}
         answer: {$ref: "#/components/schemas/Answer"}
-        findings: {type: array, items: {$ref: "#/components/schemas/Finding"}}
-        version: {type: string}
-        uptime_ms: {type: integer, format: int64}
+        findings: {type: array, items: {$ref: "#/components/schemas/Finding"}, description: "The [findings](reference/findings.md). The most urgent comes first."}
+        version: {type: string, description: The version of the agent.}
+        uptime_ms: {type: integer, format: int64, description: How long the agent has run.}
         node: {$ref: "#/components/schemas/Node"}
         cluster: {$ref: "#/components/schemas/Cluster"}
-        members: {type: array, items: {type: object, additionalProperties: true}}
-        locks: {type: array, items: {$ref: "#/components/schemas/Lock"}}
-        objects: {type: array, items: {$ref: "#/components/schemas/Object"}}
-        queues: {type: array, items: {$ref: "#/components/schemas/Queue"}}
+        members: {type: array, items: {$ref: "#/components/schemas/Member"}, description: All members of the cluster.}
+        locks: {type: array, items: {$ref: "#/components/schemas/Lock"}, description: "The locks, sorted by name. They include free ones for which a program waits."}
+        services: {type: array, items: {$ref: "#/components/schemas/Service"}, nullable: true, description: "The services, sorted by name. They include the programs under plain locks."}
+        objects: {type: array, items: {$ref: "#/components/schemas/Object"}, description: "The replicated objects, sorted by name."}
+        queues: {type: array, items: {$ref: "#/components/schemas/Queue"}, description: The queues that have jobs.}
+        outbox: {$ref: "#/components/schemas/Outbox"}
+        traffic: {$ref: "#/components/schemas/Traffic"}
+        mqtt: {$ref: "#/components/schemas/MQTT"}
+        bridge: {$ref: "#/components/schemas/Bridge"}
+        storage: {$ref: "#/components/schemas/Storage"}
+        state: {$ref: "#/components/schemas/State"}
+        clock: {$ref: "#/components/schemas/Clock"}
+        founding: {$ref: "#/components/schemas/Founding"}
+        healthy: {type: boolean, deprecated: true, description: Use `answer`.}
+        warnings: {type: array, items: {$ref: "#/components/schemas/Warning"}, nullable: true, deprecated: true, description: Use `findings`.}
+        keys: {$ref: "#/components/schemas/Keys"}
     Answer:
       type: object
+      description: "Whether everything is fine, as in the first lines of `edgeraft status`."
       required: [level, text]
       properties:
-        level: {type: string, description: "One of fine, wait, new, look and down; empty at a limited socket."}
-        text: {type: string}
-        detail: {type: string}
+        level: {type: string, description: "One of `fine`, `wait`, `new`, `look` and `down`. It is empty at a limited socket."}
+        text: {type: string, description: The verdict.}
+        detail: {type: string, description: The line below the verdict.}
     Finding:
       type: object
-      description: reference/status.md lists the other fields.
-      additionalProperties: true
       required: [code, level, text]
       properties:
-        code: {type: string}
-        level: {type: string}
-        device: {type: string}
-        service: {type: string}
-        text: {type: string}
-        detail: {type: string}
+        code: {type: string, description: The kind of finding.}
+        level: {type: string, description: "Its level, as in the answer."}
+        device: {type: string, description: The name of the device that it concerns.}
+        text: {type: string, description: A short title.}
+        detail: {type: string, description: The reason in words. It may have what only this device knows.}
         next: {type: string, description: The command to type.}
+        also: {type: array, items: {$ref: "#/components/schemas/Step"}, description: Alternatives to that command.}
+        service: {type: string, description: The name of the service that it concerns.}
+        services: {type: array, items: {type: string}, description: "The names of all services, if one cause hits several. `service` is then one of them."}
+        cause: {type: string, description: "The [code of the reason](reference/findings.md#one-finding-for-each-cause)."}
+        subject: {type: string, description: What the cause is about.}
     Node:
       type: object
-      description: reference/status.md lists the other fields.
-      additionalProperties: true
+      description: This device.
       required: [id, name, state, role, term, applied]
       properties:
-        id: {type: string}
-        name: {type: string}
-        state: {type: string}
-        role: {type: string}
-        term: {type: integer, format: int64}
-        applied: {type: integer, format: int64}
+        id: {type: string, description: Its ID.}
+        name: {type: string, description: Its name.}
+        state: {type: string, description: "One of `waiting_for_key`, `starting`, `waiting_for_cluster`, `member` and `removed`."}
+        role: {type: string, description: "Its Raft role: `follower`, `precandidate`, `candidate` or `leader`."}
+        term: {type: integer, format: int64, description: Its Raft term.}
+        commit: {type: integer, format: int64, description: The last committed index.}
+        applied: {type: integer, format: int64, description: The last applied index.}
+        last: {type: integer, format: int64, description: The last index of its log.}
+        last_term: {type: integer, format: int64, description: The term of that entry.}
+        stable: {type: integer, format: int64, description: The last index on stable storage.}
+        pid: {type: integer, format: int64, description: The process ID of the agent.}
+        behind: {type: boolean, description: The device lags too far to answer reads.}
     Cluster:
       type: object
-      description: reference/status.md lists the other fields.
-      additionalProperties: true
+      description: "The cluster, as this device knows it."
       required: [name]
       properties:
-        name: {type: string}
-        id: {type: string}
-        leader: {type: string}
-        leader_name: {type: string}
-        leader_contact_ms: {type: integer, format: int64}
-        heartbeat_ms: {type: integer, format: int64}
+        name: {type: string, description: Its name.}
+        id: {type: string, description: Its UUID.}
+        leader: {type: string, description: The ID of the leader.}
+        leader_name: {type: string, description: The name of the leader.}
+        leader_contact_ms: {type: integer, format: int64, description: The time since the leader was heard.}
+        heartbeat_ms: {type: integer, format: int64, description: The setting `timing.heartbeat` of this device.}
+        level: {type: integer, format: int64, deprecated: true, description: Use the `version` of a member.}
+    Step:
+      type: object
+      properties:
+        text: {type: string, description: When to choose this alternative.}
+        command: {type: string, description: The command to type.}
+    Member:
+      type: object
+      properties:
+        id: {type: string, description: Its ID.}
+        name: {type: string, description: Its name.}
+        role: {type: string, description: "`voter` or `learner`."}
+        leader: {type: boolean, description: It is the leader.}
+        self: {type: boolean, description: It is this device.}
+        address: {type: string, description: The address at which this device reaches it.}
+        transport: {type: string, description: The transport by which this device reaches it.}
+        state: {type: string, description: "[Whether it is heard](reference/findings.md#a-device-that-is-not-heard)."}
+        since: {type: string, description: "When it was last heard, in the format of RFC 3339. It is absent while the member is alive."}
+        last_contact_ms: {type: integer, format: int64, description: The time since this device last heard it.}
+        round_trip_us: {type: integer, format: int64, description: The time of a round trip to it.}
+        paths: {type: array, items: {$ref: "#/components/schemas/Path"}, description: "All paths to it. If none is marked as used, all are used."}
+        last_index: {type: integer, format: int64, description: The end of its log when it last stood for election.}
+        last_term: {type: integer, format: int64, description: The term of that entry.}
+        version: {type: string, description: The version of its agent.}
+        may_fail: {type: boolean, description: "Whether [the cluster would go on without it](reference/monitoring-rules.md#which-device-may-fail). It is absent while the member is away, or while that is not known."}
+        drained: {type: boolean, description: It is drained.}
+        joined_ms: {type: integer, format: int64, description: The time since this device saw it join.}
+        lag: {type: integer, format: int64, description: The number of entries that it lacks. Only the leader reports this.}
+        disk_short: {type: boolean, description: It is short of disk space. Only the leader and the member itself report this.}
+        card_years: {type: number, description: The expected life of its card.}
+        level: {type: integer, format: int64, deprecated: true, description: Use `version`.}
+        clock_ahead_ms: {type: integer, format: int64, deprecated: true, description: Use `clock.time`.}
+    Path:
+      type: object
+      properties:
+        transport: {type: string, description: The transport of this path.}
+        used: {type: boolean, description: It is the only path in use.}
+        broken: {type: boolean, description: No answers arrive on it.}
+        last_contact_ms: {type: integer, format: int64, description: The time since the member was heard on it.}
+        round_trip_us: {type: integer, format: int64, description: The time of a round trip on it.}
+    Service:
+      type: object
+      properties:
+        name: {type: string, description: Its name.}
+        state: {type: string, description: "One of `starting`, `running`, `failing`, `paused`, `stopping`, `stopped` and `unknown`."}
+        detail: {type: string, description: "The last error, or what the service waits for."}
+        cause: {type: string, description: The code for `detail`.}
+        subject: {type: string, description: What the cause is about.}
+        device: {type: string, description: The ID of the holder.}
+        device_name: {type: string, description: The name of the holder.}
+        token: {type: integer, format: int64, description: The fencing token of the holder.}
+        version: {type: string, description: The version of the packages or images on the holder.}
+        pinned: {type: boolean, description: The service is pinned.}
+        no_lease: {type: string, description: Why `--fast` has no effect.}
+        recovered: {type: boolean, description: The service runs well on the holder after a failure there.}
+        standbys: {type: array, items: {$ref: "#/components/schemas/Standby"}, nullable: true, description: The other devices that have the service.}
+        warnings: {type: array, items: {$ref: "#/components/schemas/ServiceWarning"}, description: "Faults that need a person, but do not stop the service."}
+        spec: {$ref: "#/components/schemas/ServiceSpec"}
+    Standby:
+      type: object
+      properties:
+        device: {type: string, description: Its ID.}
+        device_name: {type: string, description: Its name.}
+        ready: {type: boolean, description: It could take over now.}
+        reason: {type: string, description: Why it is not ready.}
+        cause: {type: string, description: The code for `reason`.}
+        subject: {type: string, description: What the cause is about.}
+        failed: {type: boolean, description: The service has failed there.}
+        data: {$ref: "#/components/schemas/DataProgress"}
+        version: {type: string, description: The version of its packages or images.}
+        differs: {type: string, description: How it differs from the holder.}
+    DataProgress:
+      type: object
+      description: The state of its copy of the data.
+      properties:
+        state: {type: string, description: "One of `following`, `first_copy` and `catching_up`."}
+        behind_ms: {type: integer, format: int64, description: The worst recent lag of the copy.}
+        percent: {type: integer, format: int64, description: "The share of the data that it has, unless it is following."}
+        left_ms: {type: integer, format: int64, description: The estimated time until it has all.}
+        written_per_day: {type: integer, format: int64, description: "The bytes that copying writes per day, at the rate of the last full hour."}
+    ServiceWarning:
+      type: object
+      properties:
+        device_name: {type: string, description: The name of the device that has the fault.}
+        code: {type: string, description: The kind of warning. Most have none.}
+        text: {type: string, description: The fault in words.}
+        next: {type: string, description: The command to type on that device.}
+        full: {type: boolean, description: The cause is a full disk.}
+        cause: {type: string, description: The code for `text`.}
+        subject: {type: string, description: What the cause is about.}
+    ServiceSpec:
+      type: object
+      description: The definition of the service. A plain lock has none.
+      properties:
+        name: {type: string, description: The name of the service.}
+        units: {type: array, items: {type: string}, description: "Its systemd units, in the order of their start."}
+        compose: {type: string, description: The path of its Compose file.}
+        compose_sum: {type: string, description: The checksum of that file and of its override file.}
+        files: {type: array, items: {type: string}, description: The folders of `--files`.}
+        data: {type: array, items: {type: string}, description: The folders of `--data`.}
+        exclude: {type: array, items: {type: string}, description: The patterns of `--exclude`.}
+        check: {type: string, description: The health check.}
+        socket: {type: boolean, description: Its units may use the agent's socket.}
+        access: {type: string, description: The grant whose limited socket they use.}
+        project: {$ref: "#/components/schemas/ComposeProject"}
+        address: {type: string, description: The virtual IP.}
+        ttl_ms: {type: integer, format: int64, description: "The TTL, unless it is the default."}
+        prefer: {type: string, description: The name or ID of the preferred device.}
+        freeze: {type: boolean, description: The option `--freeze`.}
+        fast: {type: boolean, description: The option `--fast`.}
+        on_stop: {type: string, description: "`wait`, or absent if a stop on the holder moves the service."}
+        stopped: {type: boolean, description: Someone has stopped the service.}
+        pinned_to: {type: string, description: The ID of the device that is to keep the service.}
+        restarts: {type: integer, format: int64, description: A number that changes with each request for a restart.}
+        max_loss_ms: {type: integer, format: int64, description: "The option `--max-loss`, unless it is the default."}
+        data_over_mqtt: {type: boolean, description: The data may be copied through a broker.}
+        data_links: {type: object, additionalProperties: {type: string}, description: "The links and bind mounts by which a unit reaches its data, each with the path to which it leads."}
+        meant: {type: array, items: {type: string}, description: "The paths, variables and programs in which the devices differ on purpose."}
+        images: {type: array, items: {$ref: "#/components/schemas/UsedImage"}, description: The images that last used the data.}
+        unfinished: {type: boolean, description: The migration by these images has not yet succeeded.}
+        version: {type: integer, format: int64, description: The index of the last change of the definition.}
+    ComposeProject:
+      type: object
+      description: How its Compose project is started. An absent field stands for the default of Compose.
+      properties:
+        name: {type: string, description: The name of the project.}
+        files: {type: array, items: {type: string}, description: "All Compose files, in their order."}
+        directory: {type: string, description: The directory of the project.}
+        env_files: {type: array, items: {type: string}, description: The env files.}
+        profiles: {type: array, items: {type: string}, description: The active profiles.}
+        user: {type: string, description: "The value of `$USER` in the files."}
+        home: {type: string, description: "The value of `$HOME` and `~` in the files."}
+    UsedImage:
+      type: object
+      properties:
+        part: {type: string, description: The part that has used the image.}
+        name: {type: string, description: The name of the image.}
+        tag: {type: string, description: Its tag.}
+        version: {type: string, description: The version in its label.}
+        digest: {type: string, description: The first digits of its digest.}
+        built: {type: integer, format: int64, description: "When it was built, in seconds since 1970."}
+    Outbox:
+      type: object
+      description: "The [outbox](programs/outbox.md) of this device."
+      properties:
+        queues: {type: array, items: {$ref: "#/components/schemas/OutboxQueue"}, description: The queues that have jobs in it.}
+        full: {$ref: "#/components/schemas/OutboxFull"}
+        failure: {type: string, description: Why it takes no jobs until the agent restarts.}
+        damaged: {type: string, description: The path of a damaged file that was set aside.}
+    OutboxQueue:
+      type: object
+      properties:
+        name: {type: string, description: The name of the queue.}
+        jobs: {type: integer, format: int64, description: The number of its jobs in the outbox.}
+        bytes: {type: integer, format: int64, description: Their size.}
+        obstacle: {$ref: "#/components/schemas/Obstacle"}
+    Obstacle:
+      type: object
+      description: The error of the last attempt to forward them.
+      properties:
+        code: {type: string, description: The error code.}
+        message: {type: string, description: The error in words.}
+    OutboxFull:
+      type: object
+      description: The last refusal of a job.
+      properties:
+        queue: {type: string, description: The queue that was refused a job.}
+        card: {type: boolean, description: The card was full. Otherwise the outbox had reached a limit.}
+    Traffic:
+      type: object
+      description: The traffic of all transports since the agent started.
+      properties:
+        sent_packets: {type: integer, format: int64, description: The packets sent.}
+        sent_bytes: {type: integer, format: int64, description: The bytes sent.}
+        received_packets: {type: integer, format: int64, description: The packets received.}
+        received_bytes: {type: integer, format: int64, description: The bytes received.}
+        dropped: {type: object, additionalProperties: {type: integer, format: int64}, nullable: true, description: "The dropped packets, by reason."}
+    MQTT:
+      type: object
+      description: "The connection of [the MQTT transport](operate/mqtt.md)."
+      properties:
+        connected: {type: boolean, description: There is a connection.}
+        broker: {type: string, description: "The broker that is connected, or the last one that was tried."}
+        for_ms: {type: integer, format: int64, description: "The time for which it has been connected, or not."}
+        error: {type: string, description: The last error.}
+        refused: {type: array, items: {type: string}, description: "Up to 8 operations that the broker refuses, each as a text with its topic."}
+        max_packet: {type: integer, format: int64, description: The size of the largest packet on the connection.}
+        keepalive_ms: {type: integer, format: int64, description: The keep-alive interval in use.}
+    Bridge:
+      type: object
+      description: "The state of [the bridge](programs/bridge.md) on this device. Its counters begin at the start of the agent."
+      properties:
+        state: {type: string, description: "One of `standby`, `offline` and `online`."}
+        broker: {type: string, description: Its broker.}
+        keys: {type: integer, format: int64, description: "The number of its shared keys, while it is online."}
+        requests: {type: integer, format: int64, description: "The requests received, with the refused ones."}
+        delayed: {type: integer, format: int64, description: The requests that had to wait because of the rate.}
+        refused: {type: object, additionalProperties: {type: integer, format: int64}, nullable: true, description: "The requests that got an error, by error code."}
+        unpublished: {type: integer, format: int64, description: "The values, commands and responses that the broker did not take."}
+        error: {type: string, description: "The last failure at the broker, while it is offline."}
+    Storage:
+      type: object
+      description: The log and its disk.
+      properties:
+        saves: {type: integer, format: int64, description: The writes to the log since the start.}
+        log_bytes: {type: integer, format: int64, description: The size of the log entries in memory.}
+        snapshot: {type: integer, format: int64, description: "The last index in the newest Raft snapshot, or 0."}
+        disk: {$ref: "#/components/schemas/Disk"}
+        writing_ms: {type: integer, format: int64, description: How long the present write has taken.}
+        written: {$ref: "#/components/schemas/Written"}
+        card: {$ref: "#/components/schemas/Card"}
+        forecast: {$ref: "#/components/schemas/Forecast"}
+        error: {type: string, deprecated: true, description: Use `findings`.}
+    Disk:
+      type: object
+      description: The disk space for the log.
+      properties:
+        mode: {type: string, description: "`ok`, `full`, or `short`, in which a leader takes no commands."}
+        file_bytes: {type: integer, format: int64, description: The size of the database.}
+        unused_bytes: {type: integer, format: int64, description: Its unused space.}
+        reserve_bytes: {type: integer, format: int64, description: "Its reserve for votes, Raft snapshots and changes of members."}
+    Written:
+      type: object
+      description: What the agent has written to the card.
+      properties:
+        since_start: {$ref: "#/components/schemas/Amount"}
+        ever: {$ref: "#/components/schemas/Amount"}
+        running_ms: {type: integer, format: int64, description: The time that `ever` covers.}
+        today_bytes: {type: integer, format: int64, description: "The bytes written today (UTC)."}
+        today: {$ref: "#/components/schemas/Amount"}
+        ever_since: {type: string, deprecated: true, description: Use `running_ms`.}
+    Amount:
+      type: object
+      description: "An amount of writes: `since_start` of the agent, or `ever`. `today` is deprecated in favour of `today_bytes`."
+      properties:
+        bytes: {type: integer, format: int64, description: "The bytes written, without the journal of the file system."}
+        syncs: {type: integer, format: int64, description: The number of flushes.}
+        log_bytes: {type: integer, format: int64, deprecated: true, description: Use `bytes`.}
+        checkpoint_bytes: {type: integer, format: int64, deprecated: true, description: Use `bytes`.}
+        other_bytes: {type: integer, format: int64, deprecated: true, description: Use `bytes`.}
+    Card:
+      type: object
+      description: What the kernel knows of the disk of the database.
+      properties:
+        file_system_bytes: {type: integer, format: int64, description: The size of the file system.}
+        free_bytes: {type: integer, format: int64, description: Its free space.}
+        device: {type: string, description: The name of the block device.}
+        bytes: {type: integer, format: int64, description: The size of the card.}
+        kind: {type: string, description: "`SD`, `MMC` or `memory`."}
+        model: {type: string, description: The model of the card.}
+        life_used_percent: {type: integer, format: int64, description: "The share of its life that an eMMC has used, at most."}
+        spare_blocks: {type: string, description: "The state of an eMMC's spare blocks: `normal`, `warning` or `urgent`."}
+    Forecast:
+      type: object
+      description: The expected life of the card at the present rate of writes.
+      properties:
+        years: {type: number, description: The expected life.}
+        bytes_per_day: {type: integer, format: int64, description: The rate of writes.}
+        card_bytes: {type: integer, format: int64, description: The assumed size of the card.}
+        erase_cycles: {type: integer, format: int64, description: The assumed number of erase cycles.}
+        write_amplification: {type: integer, format: int64, description: The assumed write amplification.}
+        basis: {type: string, deprecated: true, description: A forecast is always based on `written.ever`.}
+    State:
+      type: object
+      description: The size of the shared state.
+      properties:
+        keys: {type: integer, format: int64, description: The number of keys.}
+        expiring: {type: integer, format: int64, description: The number of keys that expire.}
+        bytes: {type: integer, format: int64, description: "The size, including objects and queue jobs."}
+        idempotency_keys: {type: integer, format: int64, description: The number of idempotency keys.}
+        limit_bytes: {type: integer, format: int64, description: The limit for `bytes`.}
+        app: {$ref: "#/components/schemas/AppState"}
+    AppState:
+      type: object
+      description: "The state machine of a [Go program](programs/go.md)."
+      properties:
+        bytes: {type: integer, format: int64, description: The size of its last snapshot.}
+        version: {type: integer, format: int64, description: The version that is in force.}
+        compared: {type: boolean, description: Its state is compared with that of the other devices.}
+    Clock:
+      type: object
+      description: The wall clock of this device.
+      properties:
+        time: {type: string, description: "The time, in the format of RFC 3339."}
+        plausible: {type: boolean, description: The time can be right.}
+        set_by_ms: {type: integer, format: int64, deprecated: true, description: Use `time`.}
+        leader_ahead_ms: {type: integer, format: int64, deprecated: true, description: Use `time`.}
+    Founding:
+      type: object
+      description: "With `bootstrap_expect`, the progress of the devices that create the cluster."
+      properties:
+        expect: {type: integer, format: int64, description: The number of devices that are expected.}
+        heard: {type: array, items: {$ref: "#/components/schemas/Founder"}, nullable: true, description: "This device, and those that it has heard."}
+        cluster_id: {type: string, description: The ID that they have agreed on.}
+        agreed: {type: array, items: {$ref: "#/components/schemas/Founder"}, description: The devices that they have agreed on.}
+    Founder:
+      type: object
+      properties:
+        id: {type: string, description: The ID of the device.}
+        name: {type: string, description: Its name.}
+    Warning:
+      type: object
+      properties:
+        code: {type: string, description: The code of a finding.}
+        message: {type: string, description: Its text.}
+        next: {type: string, description: The command to type.}
+    Keys:
+      type: object
+      deprecated: true
+      description: Each device has its own key pair.
+      properties:
+        preferred: {type: string, description: The ID of the invitation.}
+        older: {type: array, items: {type: string}, deprecated: true, description: There is no replacement.}
+        waiting: {type: array, items: {$ref: "#/components/schemas/MemberKeys"}, deprecated: true, description: There is no replacement.}
+        ahead: {type: array, items: {$ref: "#/components/schemas/MemberKeys"}, deprecated: true, description: There is no replacement.}
+    MemberKeys:
+      type: object
+      properties:
+        id: {type: string, description: The ID of the member.}
+        name: {type: string, description: Its name.}
+        has: {type: array, items: {type: string}, description: The IDs of its keys.}

@@ -10,7 +10,7 @@ import (
 func commandsPage() []byte {
 	var out bytes.Buffer
 	p := func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }
-	p("# Commands\n\n<!-- Made from the table of commands: go test ./cmd/edgeraft -run Generated -update -->\n")
+	p("# Commands\n\n<!-- Made from the table of commands: make generate -->\n")
 	p("Look up a command and its flags here. On a device, `--help` prints the same with examples, as in `service add --help`. Flags may stand before, between and after the arguments.")
 	p("%s\n%s\n", dashNote, memberNote)
 	p("Commands that ask the agent also have `--socket PATH`, `--config FILE` and `--timeout TIME` (default %v).", defaultTimeout)

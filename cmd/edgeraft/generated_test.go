@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,13 +10,12 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/internal/config"
+	"github.com/edgeraft/edgeraft/internal/test/generated"
 )
 
 // Files that are made from the tables of settings and commands, and kept beside
 // them, so that a reader of the repository and the package have them:
-// `go test ./cmd/edgeraft -run Generated -update` makes them anew.
-
-var update = flag.Bool("update", false, "write the generated files anew")
+// `make generate` makes them anew.
 
 // packaged is a device on which the package was installed.
 var packaged = config.Host{Root: true, Name: "HOSTNAME"}
@@ -37,15 +35,15 @@ var settingNotes = map[string]string{
 	"join":                       "auto: new devices with the invitation join by themselves for an hour after `edgeraft init`, and for 15 minutes after `edgeraft invite`. At other times, and with manual, they wait for `edgeraft members add ID`.",
 	"bootstrap_expect":           "0, or 2 to 32. For devices that are flashed from one image, with the same number and the same invitation on all. With 3, power on at most 5 new devices before the cluster exists, or two clusters could start. Later devices join.",
 	"max_voters":                 "1 to 9. Further devices also hold the shared state. One of them gets the vote of a device that dies.",
-	"volatile_storage":           "On a tmpfs, or an overlay in memory, a device forgets acknowledged changes when it reboots. With demote, the status says so, and the device counts for no quorum that the voters with a disk can form without it (see docs/operate/read-only.md). allow is for experiments.",
+	"volatile_storage":           "On a tmpfs, or an overlay in memory, a device forgets acknowledged changes when it reboots. With demote, the status says so, and the device counts for no quorum that the voters with a disk can form without it (see docs/reference/cluster-rules.md). allow is for experiments.",
 	"dead_after":                 "At least 4 times timing.election; the default grows to that. The silent device loses its vote only while most devices are alive and another device is ready. When it returns, it gets a vote again if one is free.",
-	"timing.heartbeat":           "20ms to 1m. The same on all devices. Each heartbeat costs one packet to each device and one back. Above 1s, probes and the thresholds of silence follow it (see docs/operate/mqtt.md).",
+	"timing.heartbeat":           "20ms to 1m. The same on all devices. Each heartbeat costs one packet to each device and one back. Above 1s, probes and the thresholds of silence follow it (see docs/reference/cluster-rules.md).",
 	"timing.election":            "At least twice timing.heartbeat. If the default is too short for that, it becomes three heartbeats, and at least 3s. The same on all devices. On a good network a dead leader is replaced earlier. Use a longer time if leaders that work are replaced.",
 	"limits.command_bytes":       "Up to 1048576. The same on all devices.",
 	"limits.log_bytes":           "At a quarter of this size, a snapshot replaces the old part of the log. At the full size, changes are refused. While a device catches up from a snapshot, the log of the leader may exceed this size by that of the snapshot, and commands above 1 KiB wait if they outrun the device. If you raise it, also raise GOMEMLIMIT= of the service, and MemoryMax= on small devices.",
 	"limits.watch_history_bytes": "A watcher that asks for older changes gets the error `compacted`.",
-	"on_alarm":                   "Set it on every device. docs/operate/alarms.md has examples.",
-	"home_assistant":             "For example mqtt://USER:PASSWORD@192.168.1.10. Without a user here or in home_assistant_user, mqtt.user and mqtt.password_file are used; mqtt://@HOST means no login. Set it on every device. See docs/operate/home-assistant.md.",
+	"on_alarm":                   "Set it on every device. docs/operate/monitoring.md has examples.",
+	"home_assistant":             "For example mqtt://USER:PASSWORD@192.168.1.10. Without a user here or in home_assistant_user, mqtt.user and mqtt.password_file are used; mqtt://@HOST means no login. Set it on every device. See docs/operate/monitoring.md.",
 	"bridge.broker":              "The login is that of bridge.user, or else that in the URL, or else that of mqtt.user. See docs/programs/bridge.md.",
 	"home_assistant_user":        "It replaces a login in the URL, and mqtt.user.",
 	"bridge.user":                "It replaces every other login. Without it and without bridge.broker, the bridge logs in as for home_assistant.",
@@ -53,27 +51,11 @@ var settingNotes = map[string]string{
 	"bridge.read":                "For example house/. The bridge is off until read, write or propose is set. They must be the same on all devices.",
 }
 
-// generated has the files, below the root of the repository, and the functions that make them.
-var generated = map[string]func(*testing.T) []byte{
-	"docs/reference/configuration.md":   func(*testing.T) []byte { return configurationPage() },
-	"docs/reference/commands.md":        func(*testing.T) []byte { return commandsPage() },
-	"packaging/edgeraft.toml": func(*testing.T) []byte { return defaultFile() },
-	"packaging/edgeraft.1":    manPage,
-}
-
 func TestGenerated(t *testing.T) {
-	for name, make := range generated {
-		path := filepath.Join("../..", filepath.FromSlash(name))
-		want := make(t)
-		if *update {
-			if err := os.WriteFile(path, want, 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if got, _ := os.ReadFile(path); !bytes.Equal(got, want) {
-			t.Errorf("%s is missing or out of date; type: make generate", name)
-		}
-	}
+	generated.RestOfPage(t, "../../docs/reference/configuration.md", settingsSection())
+	generated.File(t, "../../docs/reference/commands.md", string(commandsPage()))
+	generated.File(t, "../../packaging/edgeraft.toml", string(defaultFile()))
+	generated.File(t, "../../packaging/edgeraft.1", string(manPage(t)))
 	for key := range settingNotes {
 		if _, ok := config.FindSetting(key); !ok {
 			t.Errorf("there is a note on %s, which is no setting", key)
@@ -156,22 +138,9 @@ func sentence(text string) string {
 	return capitalised(text)
 }
 
-func configurationPage() []byte {
+func settingsSection() string {
 	var out bytes.Buffer
-	out.WriteString("# Configuration\n\n" +
-		"<!-- Made from the table in internal/config/settings.go: go test ./cmd/edgeraft -run Generated -update -->\n\n" +
-		"Every setting has a default that fits most clusters. To change one, add its line to `/etc/edgeraft/edgeraft.toml`, and type\n" +
-		"`sudo systemctl restart edgeraft`:\n\n" +
-		"```toml\nlog.level = \"debug\"\ntiming.election = \"3s\"\n```\n\n" +
-		"Times have a unit, such as `500ms`. An unknown name or a value outside of its limits is an error that names the line.\n" +
-		"The file may have up to 64 KiB, and 256 keys, tables and lists in all.\n\n" +
-		"The file is TOML, so `udp.listen` may also be written as `listen` below a header `[udp]`. The packaged files up to release 0.4 have such headers.\n" +
-		"If your file has them, a line at its end belongs to the last header. Then edit the setting's own line in place of adding one.\n\n" +
-		"A setting can also be an environment variable or a flag of `edgeraft run`. A flag wins over a variable, and a variable over the file.\n" +
-		"Lists are `[\"a\", \"b\"]` in the file, and `a,b` elsewhere. `--config` or `EDGERAFT_CONFIG` names another file.\n\n" +
-		"The defaults below are those of the package. If an ordinary user runs the agent, it uses the user's own directories:\n" +
-		"`$XDG_STATE_HOME/edgeraft` for data, `$XDG_RUNTIME_DIR/edgeraft` for the socket, `$XDG_CONFIG_HOME/edgeraft` for the rest.\n\n" +
-		"The names follow one rule: `mqtt.password_file` is `EDGERAFT_MQTT_PASSWORD_FILE` and `--mqtt-password-file`.\n\n## Settings\n")
+	out.WriteString("\n## Settings\n")
 	defaults := config.Default(packaged)
 	for _, s := range config.Settings {
 		fmt.Fprintf(&out, "\n### %s\n\n%s", s.Key, sentence(s.Help))
@@ -183,7 +152,7 @@ func configurationPage() []byte {
 		}
 		out.WriteString("\n")
 	}
-	return out.Bytes()
+	return out.String()
 }
 
 // roff escapes text for a man page.
@@ -198,7 +167,7 @@ func roff(text string) string {
 func manPage(t *testing.T) []byte {
 	var out bytes.Buffer
 	p := func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }
-	p(".\\\" Made from the tables of commands and settings: go test ./cmd/edgeraft -run Generated -update")
+	p(".\\\" Made from the tables of commands and settings: make generate")
 	p(".TH EDGERAFT 1 \"\" edgeraft \"User Commands\"\n.SH NAME\nedgeraft \\- share state and fail services over between small devices")
 	p(".SH SYNOPSIS\n.B edgeraft\n.I command\n.RI [ flags ]\n.SH DESCRIPTION")
 	p("With edgeraft, programs on a few small devices propose changes, and watch the committed ones in the same order, as long as most devices are alive. " +

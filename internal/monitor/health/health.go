@@ -2,8 +2,11 @@
 // commands status, why and doctor, the events, the metrics and the journal all display these
 // findings with the same text.
 //
-// A rule is a function of Facts and uses no other data. To add a finding, add one entry to a table
-// and one row to docs/reference/findings.md.
+// A rule is a function of Facts and uses no other data. To add a finding, add one entry to a table.
+// docs/reference/findings.md is made from the tables.
+//
+// One cause is one finding. merge.go joins what the rules have found, effects.go has the findings that
+// stay below their cause, and warnings.go turns the warnings of services into findings.
 //
 // Every device gives the same answer. Only the leader hears all members. So each follower reports
 // its own findings to the leader, and the leader sends all reports and the list of silent members
@@ -61,6 +64,8 @@ type entry struct {
 	level string
 	scope scope
 	find  func(*Facts) []found
+	// meaning is its line in the manual, in Markdown. Links begin at the root of the repository.
+	meaning string
 }
 
 // scope tells how all devices get to know a finding.

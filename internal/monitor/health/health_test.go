@@ -1,8 +1,6 @@
 package health
 
 import (
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -257,27 +255,6 @@ func TestJudge(t *testing.T) {
 		if !seen[e.code] {
 			t.Errorf("add an element to cases in health_test.go whose first finding is %s", e.code)
 		}
-	}
-}
-
-// docs/reference/findings.md has every finding once, with its level.
-func TestEveryFindingIsDocumented(t *testing.T) {
-	doc, err := os.ReadFile("../../../docs/reference/findings.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	rows := map[string]string{}
-	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\| ([a-z]+) \\| .+ \\|$").FindAllStringSubmatch(string(doc), -1) {
-		rows[m[1]] = m[2]
-	}
-	for _, e := range slices.Concat(offline, online) {
-		if rows[e.code] != e.level {
-			t.Errorf("docs/reference/findings.md needs this row: | `%s` | %s | MEANING |", e.code, e.level)
-		}
-		delete(rows, e.code)
-	}
-	for code := range rows {
-		t.Errorf("docs/reference/findings.md has %s, and no table has it", code)
 	}
 }
 

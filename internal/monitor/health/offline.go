@@ -66,11 +66,11 @@ var offline = []entry{
 	{"disk_not_mounted", api.LevelDown, ofDevice, func(f *Facts) []found {
 		return f.when(f.Offline.Unmounted != "", "The disk for "+f.Offline.Unmounted+" could not be mounted.",
 			"So the agent does not start. The disk is not plugged in, damaged, or named wrongly in /etc/fstab.", format.Command("sudo mount %s", f.Offline.Unmounted))
-	}},
+	}, "the data disk is not mounted"},
 	{"memory_exhausted", api.LevelDown, ofDevice, func(f *Facts) []found {
 		return f.when(f.Offline.NoMemory, "The kernel killed the agent because memory ran out.", "Other programs on this device, or its limit, leave too little.",
 			"free -m   (then stop what needs the most: ps aux --sort=-rss | head)")
-	}},
+	}, "the agent ran out of memory"},
 	{"socket_denied", api.LevelLook, ofDevice, func(f *Facts) []found {
 		if f.Offline.FolderClosed {
 			return f.when(true, "This user may not enter the folder of the socket "+f.Offline.Socket+".", "The user is not in the group of its grant.",
@@ -78,46 +78,50 @@ var offline = []entry{
 		}
 		return f.when(f.Offline.Reach == Denied, "This user may not use the agent's socket "+f.Offline.Socket+".", "The user is not in the group edgeraft.",
 			"sudo usermod -aG edgeraft $USER   (then log in again; or put sudo before the command)")
-	}},
+	}, "this user may not use the socket"},
 	{"agent_silent", api.LevelDown, ofDevice, func(f *Facts) []found {
 		return f.when(f.Offline.Reach == Silent, "The agent runs and does not answer.", "It is stopped, stuck or overloaded.", "sudo systemctl restart edgeraft")
-	}},
+	}, "the agent hangs"},
 	{"program_stopped", api.LevelDown, ofDevice, func(f *Facts) []found {
 		return f.when(f.Offline.Stopped != "", "The program has stopped: "+f.Offline.Stopped+".", "", "edgeraft log dump --data-dir DIR --from INDEX   (shows the command)")
-	}},
+	}, "a Go program [panicked](docs/programs/go.md#recover-from-a-panic-in-apply), or lacks a version"},
 	{"config_wrong", api.LevelDown, ofDevice, func(f *Facts) []found {
 		return f.when(f.Offline.Config != "", "The agent cannot start with its configuration: "+f.Offline.Config, "", "sudo nano "+f.Offline.ConfigFile)
-	}},
-	{"database_copied", api.LevelDown, ofDevice, storageIs(StorageCopied, "The data in %s are a copy of another device's, so the agent does not start.", "sudo edgeraft join --as-new")},
+	}, "the configuration has an error"},
+	{"database_copied", api.LevelDown, ofDevice, storageIs(StorageCopied, "The data in %s are a copy of another device's, so the agent does not start.", "sudo edgeraft join --as-new"),
+		"the database is a clone of another device's"},
 	{"database_damaged", api.LevelDown, ofDevice, storageIs(StorageDamaged, "The database in %s is damaged.",
-		"sudo systemctl restart edgeraft   (it then puts the database aside and gets the data from the others)")},
+		"sudo systemctl restart edgeraft   (it then puts the database aside and gets the data from the others)"),
+		"the database is damaged"},
 	{"database_lost", api.LevelDown, ofDevice, storageIs(StorageLost, "The database in %s is gone.",
-		"sudo systemctl restart edgeraft   (it then gets the data from the others)")},
+		"sudo systemctl restart edgeraft   (it then gets the data from the others)"),
+		"the database is gone"},
 	{"database_newer", api.LevelDown, ofDevice, storageIs(StorageNewer, "The database in %s was written by a newer version of edgeraft.",
-		"sudo apt install edgeraft   (the newer version again)")},
+		"sudo apt install edgeraft   (the newer version again)"),
+		"a later release wrote the database"},
 	{"database_other", api.LevelDown, ofDevice, func(f *Facts) []found {
 		return f.when(f.Offline.Storage == StorageOther, fmt.Sprintf("The database in %s does not fit the configuration: %s.", f.Offline.DataDir, f.Offline.StorageText), "",
 			"sudo nano "+f.Offline.ConfigFile+"   (cluster and data_dir as they were)")
-	}},
+	}, "the database belongs to another cluster or device"},
 	{"key_unusable", api.LevelDown, ofDevice, func(f *Facts) []found {
 		next := "sudo edgeraft join --replace-key   (it asks for what sudo edgeraft invite prints on a member)"
 		if f.Offline.KeyOpen {
 			next = "sudo chmod 600 " + f.Offline.KeyFile
 		}
 		return f.when(f.Offline.Key != "", "The agent cannot use its key file: "+f.Offline.Key, "", next)
-	}},
+	}, "the key file is unusable"},
 	{"no_room", api.LevelDown, ofDevice, func(f *Facts) []found {
 		return f.when(f.Offline.FreeBytes != nil && *f.Offline.FreeBytes <= noRoom,
 			"The agent does not run, and the file system of "+f.Offline.DataDir+" is full.", "", format.Command("df -h %s", f.Offline.DataDir))
-	}},
+	}, "the file system is full"},
 	{"agent_starting", api.LevelWait, ofDevice, func(f *Facts) []found {
 		return f.when(f.Offline.Service == "starting", "The agent starts.", "It reads its database.", "edgeraft status   (in a moment)")
-	}},
+	}, "the agent is reading its database"},
 	{"agent_failed", api.LevelDown, ofDevice, func(f *Facts) []found {
 		return f.when(f.Offline.Service == "failed" || f.Offline.Service == "activating", "The agent does not stay up.", f.lastError(),
 			"sudo systemctl restart edgeraft   (once the cause is removed; journalctl -u edgeraft -n 50 shows more)")
-	}},
-	{"agent_not_running", api.LevelDown, ofDevice, notRunning},
+	}, "the agent keeps crashing"},
+	{"agent_not_running", api.LevelDown, ofDevice, notRunning, "the agent was not started, or was killed"},
 }
 
 func storageIs(state Storage, text, next string) func(*Facts) []found {
