@@ -34,7 +34,9 @@ module_of() {
 }
 
 # staticcheck takes whole packages, so its reports about old files are filtered out. Everything
-# else that it prints, such as a compile error, is a failure.
+# else that it prints, such as a compile error, is a failure. A report from its cache has the path
+# of the clone that has filled the cache, so a file is known by the longest end of its path that
+# this repository has.
 lint_go() {
 	local -A packages # by module
 	local file module dirs staticcheck report status=0
@@ -47,10 +49,14 @@ lint_go() {
 		mapfile -t dirs < <(printf %s "${packages[$module]}" | sort -u)
 		report=$(cd "$module" && "$staticcheck" -fail none "${dirs[@]}" 2>&1) || status=1
 		awk -F : -v module="$module" '
-			NR == FNR { old["./" $0]; next }
-			/^[^\t]/ { show = !((module "/" $1) in old) || /\(compile\)$/ }
+			function in_repository(path) {
+				while (!(path in age) && sub(/^[^\/]*\//, "", path)) continue
+				return path
+			}
+			NR == FNR { age[$2] = $1; next }
+			/^[^\t]/ { show = age[in_repository(module "/" $1)] != "old" || /\(compile\)$/ }
 			show { print; found = 1 }
-			END { exit found }' <(old_files) - <<<"$report" || status=1
+			END { exit found }' <(old_files | sed 's/^/old:/' && new_files | sed 's/^/new:/') - <<<"$report" || status=1
 	done
 	return "$status"
 }

@@ -43,9 +43,7 @@ go_test_only() {
 step_deps() { scripts/test-deps.sh; }
 step_vet() { go vet ./...; }
 step_api() { scripts/apidiff.sh; }
-
-# With -trimpath, staticcheck would report the paths of the clone that has filled its cache.
-step_lint() { GOFLAGS=${GOFLAGS% -trimpath} scripts/lint.sh; }
+step_lint() { scripts/lint.sh; }
 
 step_format() {
 	gofmt -l . | awk '{ print "not formatted by gofmt: " $0 } END { exit NR > 0 }'
@@ -163,8 +161,8 @@ computing() { at_low_priority format vet lint api models; }
 packages() { steps race bench embed demo; }
 devices() { steps integration; }
 building() { at_low_priority release planted; }
-services() { steps systemd; }
-other_systems() { steps habits 32bit arm guest_image; }
+services() { steps systemd arm guest_image; }
+other_systems() { steps habits 32bit; }
 
 case "$*" in
 "" | quick)
