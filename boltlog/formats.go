@@ -9,7 +9,7 @@ import (
 )
 
 // ErrOldFormat means that release 0.1 wrote the database. Open leaves it unchanged.
-var ErrOldFormat = errors.New("the database has the format of an earlier release (the agent imports it when it starts; see docs/operate/upgrading.md)")
+var ErrOldFormat = errors.New("the database has the format of an earlier release (the agent imports it when it starts; see docs/reference/older-releases.md)")
 
 // Names that only a database of release 0.1 has. Its chunks are buckets inside a bucket.
 const (

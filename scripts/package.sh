@@ -71,7 +71,7 @@ GOARCH=arm GOARM=6 go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {
 		[ ! -f "$cipher" ] || { printf '== %s %s, CRYPTOGAMS\n\n' "$module" "$version"; sed -n '/Copyright/,/-----/s,^// *,,p' "$cipher"; printf '\n'; }
 	done | gzip -9n >"$STAGE/NOTICES.gz"
 mkdir "$STAGE/docs"
-cp -r README.md ARCHITECTURE.md docs "$STAGE/docs/"
+cp -r README.md ARCHITECTURE.md CHANGELOG.md docs "$STAGE/docs/"
 chmod -R u=rwX,go=rX "$STAGE/docs"
 
 nfpm=$STAGE/nfpm
