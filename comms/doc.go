@@ -29,6 +29,10 @@
 // stay behind a lost entry, because the follower would reject them otherwise, while votes
 // wait for no other message (carriage.go).
 //
+// The decisions are in window.go, outflow.go and inflow.go, and outflow_test.go runs them on a
+// simulated path. udpcomms/batch.go sends many packets in one system call, and package
+// internal/sys/bulk has the buffers of relayed calls.
+//
 // Devices offer flows to each other at the start of each session (offer.go). A device with an
 // earlier release gets short messages only once. If it makes no offer at all, it gets long messages
 // as fragments, in bursts with fixed pauses, and requests the missing ones. Links without addresses

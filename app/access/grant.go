@@ -1,5 +1,3 @@
-// Package access says what one program may do at its limited socket. It only decides: package app
-// enforces a Grant, and docs/programs/access.md describes the commands that store one.
 package access
 
 import (

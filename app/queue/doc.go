@@ -44,4 +44,16 @@
 //
 // All limits and pauses are constants of the format. Commands need lock.LevelQueues. The rules on order, blame and
 // times come with lock.LevelWorkers. Below it, a worker gets the oldest waiting job, and every failure counts.
+//
+// # The code around this package
+//
+//	app/handle_put_job.go               put
+//	app/handle_take.go                  take
+//	app/handle_attempt.go               the reports of a worker
+//	app/handle_queues.go                list, retry and drop
+//	app/tend_queues.go                  what the agent proposes by itself
+//	app/stamp                           deadlines
+//	app/lock/session.go                 sessions
+//	app/client/held/work.go             the loop of a worker
+//	internal/service/runner/worker.go   runs the command of `edgeraft queue work`
 package queue

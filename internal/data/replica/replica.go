@@ -1,6 +1,6 @@
 // Package replica makes folders follow a lock. Each device that can run the program has them
 // as plain files. The holder sends the changed blocks once a second, and the cluster stores only which
-// devices are current. docs/failover/data.md states the guarantees.
+// devices are current. docs/reference/data-rules.md states the guarantees.
 //
 // This package connects its parts to the agent and to the lease loop:
 //

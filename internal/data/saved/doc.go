@@ -24,4 +24,9 @@
 // A point also borrows while the second copy is being made. A new standby, or a holder that returns from a failure, packs
 // the first GiB before it is ready, and the rest in the background. A holder that has handed over packs its changes in
 // the background.
+//
+// # Callers
+//
+// Below internal/data/replica, store/preserve.go decides when a state is made. heal.go fetches what a state lacks, and
+// verify.go serves `edgeraft data verify`.
 package saved

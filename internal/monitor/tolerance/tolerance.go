@@ -1,5 +1,8 @@
 // Package tolerance says which single device may fail without stopping the cluster. It knows only the
-// votes, and who reaches whom. Its test compares it with the Raft simulator on all small networks.
+// votes, and who reaches whom. From those, each device computes what the failure of each member would leave. A voter
+// refuses a candidate with an older log, so the package assumes the worst order of the logs.
+//
+// Its test compares it with the Raft simulator, for every network and every choice of voters among three to five devices.
 package tolerance
 
 import "slices"

@@ -1,5 +1,12 @@
 // Package idle keeps the cost of a process low that has little to do for most of its life. A device may have a
 // hundred supervisors and wrappers.
+//
+// The rest of what an idle service costs is decided in these places:
+//
+//	internal/sys/tick                        timers
+//	internal/data/replica/capture/quiet.go   searches for changes that have no event
+//	internal/data/replica/holder_upkeep.go   reports
+//	app/client/arrivals.go                   calls that wait
 package idle
 
 import (
