@@ -167,5 +167,5 @@ func pages(t *testing.T) []string {
 	if err != nil || len(found) < 5 {
 		t.Fatalf("%d pages: %v", len(found), err)
 	}
-	return append(found, "../README.md", "../ARCHITECTURE.md")
+	return append(found, "../README.md", "../docs/README.md", "../ARCHITECTURE.md")
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-// TestCopiesOfACard types docs/start/images.md on one machine, and boots three copies of its root. The test only watches
-// the copies.
+// TestCopiesOfACard types the steps for an image in docs/start/provisioning.md on one machine, and boots three copies of its root.
+// The test only watches the copies.
 func TestCopiesOfACard(t *testing.T) {
 	t.Parallel()
 	NeedSystemd(t)
@@ -23,7 +23,7 @@ func TestCopiesOfACard(t *testing.T) {
 	original.InstallPackage(deb)
 	original.must("test", "-e", "/var/lib/edgeraft/identity")
 	manual := &Site{T: t}
-	for line := range strings.Lines(manual.Between("start/images.md", "```\n", "```")) {
+	for line := range strings.Lines(manual.Between("start/provisioning.md", "```\n", "```")) {
 		original.asPi(line)
 	}
 	original.powerOff()

@@ -123,7 +123,7 @@ func TestReleasedFiles(t *testing.T) {
 	machines[0].must("dpkg", "--install", "/root/edgeraft.deb")
 	machines[1].Put(filepath.Join(dist, "edgeraft_"+version+"_linux_"+runtime.GOARCH+".tar.gz"), "/root/edgeraft.tar.gz")
 	machines[1].must("tar", "-C", "/root", "-xzf", "/root/edgeraft.tar.gz")
-	for _, line := range commandsOf(t, "operate/devices.md", "Without apt") {
+	for _, line := range commandsOf(t, "start/install.md", "Without apt") {
 		machines[1].must("sh", "-c", "cd /root/edgeraft_* && "+line)
 	}
 
@@ -133,9 +133,9 @@ func TestReleasedFiles(t *testing.T) {
 	AwaitMembers(t, 2, machines)
 	machines[0].must("edgeraft", "put", "color", "green")
 
-	commands := commandsOf(t, "start/two-devices.md", "In a container")
+	commands := commandsOf(t, "start/install.md", "In a container")
 	if len(commands) != 5 || !strings.Contains(commands[4], "systemctl enable podman-restart") { // there is no systemd beside this container
-		t.Fatalf("docs/start/two-devices.md has the commands %q; the test knows five", commands)
+		t.Fatalf("docs/start/install.md has the commands %q; the test knows five", commands)
 	}
 	for i := range commands { // the test has an own storage for root
 		commands[i] = strings.TrimPrefix(commands[i], "sudo ")

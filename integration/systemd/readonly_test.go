@@ -18,7 +18,7 @@ func (s *Site) rebootReadOnly(machines ...*Machine) {
 	}
 }
 
-// Two devices follow docs/operate/read-only.md. The third only switches the overlay on.
+// Two devices follow docs/operate/devices.md#use-a-read-only-root. The third only switches the overlay on.
 func TestReadOnlyRoot(t *testing.T) {
 	t.Parallel()
 	s := NewCustomSite(t, "bookworm", "", func(m *Machine) {
@@ -33,7 +33,7 @@ func TestReadOnlyRoot(t *testing.T) {
 		careless.Says("test ! -L /var/lib/edgeraft-data/idle && edgeraft service remove --yes idle")
 	})
 
-	s.On(prepared, "set -e; sudo() { \"$@\"; }\n"+s.Between("operate/read-only.md", "```\n", "```\n"))
+	s.On(prepared, "set -e; sudo() { \"$@\"; }\n"+strings.Join(commandsOf(t, "operate/devices.md", "Use a read-only root"), "\n"))
 	AwaitMembers(t, 3, s.Machines)
 	prepared[0].Says("edgeraft service add mosquitto --data /var/lib/mosquitto", "runs here")
 	s.On(s.Machines[1:], "edgeraft service add mosquitto")

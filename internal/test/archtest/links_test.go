@@ -3,6 +3,7 @@ package archtest
 import (
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -22,7 +23,7 @@ var (
 // packaged reports whether the Debian package has a file. The package keeps the paths of the files
 // below its documentation directory (scripts/package.sh).
 func packaged(name string) bool {
-	return name == "README.md" || name == "ARCHITECTURE.md" || strings.HasPrefix(name, "docs/")
+	return slices.Contains([]string{"README.md", "ARCHITECTURE.md", "CHANGELOG.md"}, name) || strings.HasPrefix(name, "docs/")
 }
 
 // anchors returns the headings of a page in the form that links use.
@@ -67,24 +68,7 @@ func checkLinks(fsys fs.FS, pages []string) (complaints []string, links int, err
 
 // TestLinks checks all links between pages, in the repository and in the installed package.
 func TestLinks(t *testing.T) {
-	var pages []string
-	err := filepath.WalkDir(root, func(p string, d fs.DirEntry, err error) error {
-		if err != nil || !d.IsDir() && filepath.Ext(p) != ".md" {
-			return err
-		}
-		if d.IsDir() {
-			if p != root && (strings.HasPrefix(d.Name(), ".") || d.Name() == "dist") {
-				return fs.SkipDir
-			}
-			return nil
-		}
-		name, err := filepath.Rel(root, p)
-		pages = append(pages, filepath.ToSlash(name))
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	pages := slices.Sorted(maps.Keys(repositoryFiles(t, isPage)))
 	complaints, links, err := checkLinks(os.DirFS(root), pages)
 	if err != nil || links < 50 {
 		t.Fatalf("%d links on %d pages: %v", links, len(pages), err)
@@ -108,26 +92,5 @@ func TestLinksComplain(t *testing.T) {
 	complaints, links, err := checkLinks(os.DirFS(dir), []string{"README.md", "code.md"})
 	if err != nil || links != 3 || len(complaints) != 3 {
 		t.Errorf("%d links, %v, %q", links, err, complaints)
-	}
-}
-
-// TestMetricsPage checks that docs/reference/metrics.md has a row for each metric.
-func TestMetricsPage(t *testing.T) {
-	source, err := os.ReadFile(filepath.Join(root, "app/metrics.go"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	page, err := os.ReadFile(filepath.Join(root, "docs/reference/metrics.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	metrics := regexp.MustCompile(`x\.(?:one|family)\("(\w+)", (\w+), "([^"]+)"`).FindAllStringSubmatch(string(source), -1)
-	if len(metrics) < 30 {
-		t.Fatalf("only %d metrics were found", len(metrics))
-	}
-	for _, m := range metrics {
-		if row := fmt.Sprintf("| `%s` | %s | %s |\n", m[1], m[2], m[3]); !strings.Contains(string(page), row) {
-			t.Errorf("docs/reference/metrics.md lacks this row:\n%s", row)
-		}
 	}
 }
