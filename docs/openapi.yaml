@@ -1350,7 +1350,7 @@ components:
         state: {$ref: "#/components/schemas/State"}
         clock: {$ref: "#/components/schemas/Clock"}
         founding: {$ref: "#/components/schemas/Founding"}
-        healthy: {type: boolean, deprecated: true, description: Use `answer`.}
+        healthy: {type: boolean, deprecated: true, description: "Whether this device is healthy, while `answer` describes the cluster."}
         warnings: {type: array, items: {$ref: "#/components/schemas/Warning"}, nullable: true, deprecated: true, description: Use `findings`.}
         keys: {$ref: "#/components/schemas/Keys"}
     Answer:
@@ -1420,7 +1420,7 @@ components:
         self: {type: boolean, description: It is this device.}
         address: {type: string, description: The address at which this device reaches it.}
         transport: {type: string, description: The transport by which this device reaches it.}
-        state: {type: string, description: "[Whether it is heard](reference/findings.md#a-device-that-is-not-heard)."}
+        state: {type: string, description: "[Whether it is heard](reference/findings.md#a-device-that-is-not-heard): `alive`, `restarting`, `silent`, `missing` or `gone`."}
         since: {type: string, description: "When it was last heard, in the format of RFC 3339. It is absent while the member is alive."}
         last_contact_ms: {type: integer, format: int64, description: The time since this device last heard it.}
         round_trip_us: {type: integer, format: int64, description: The time of a round trip to it.}
@@ -1480,7 +1480,7 @@ components:
       description: The state of its copy of the data.
       properties:
         state: {type: string, description: "One of `following`, `first_copy` and `catching_up`."}
-        behind_ms: {type: integer, format: int64, description: The worst recent lag of the copy.}
+        behind_ms: {type: integer, format: int64, description: The worst recent lag of the copy while it is following.}
         percent: {type: integer, format: int64, description: "The share of the data that it has, unless it is following."}
         left_ms: {type: integer, format: int64, description: The estimated time until it has all.}
         written_per_day: {type: integer, format: int64, description: "The bytes that copying writes per day, at the rate of the last full hour."}
@@ -1521,7 +1521,7 @@ components:
         max_loss_ms: {type: integer, format: int64, description: "The option `--max-loss`, unless it is the default."}
         data_over_mqtt: {type: boolean, description: The data may be copied through a broker.}
         data_links: {type: object, additionalProperties: {type: string}, description: "The links and bind mounts by which a unit reaches its data, each with the path to which it leads."}
-        meant: {type: array, items: {type: string}, description: "The paths, variables and programs in which the devices differ on purpose."}
+        meant: {type: array, items: {type: string}, description: "The names that were given to [`--accept`](reference/service-rules.md#what---accept-takes)."}
         images: {type: array, items: {$ref: "#/components/schemas/UsedImage"}, description: The images that last used the data.}
         unfinished: {type: boolean, description: The migration by these images has not yet succeeded.}
         version: {type: integer, format: int64, description: The index of the last change of the definition.}
@@ -1621,7 +1621,7 @@ components:
       type: object
       description: The disk space for the log.
       properties:
-        mode: {type: string, description: "`ok`, `full`, or `short`, in which a leader takes no commands."}
+        mode: {type: string, description: "`ok`; or `short`, in which a leader takes no commands; or `full`, in which the device stores no entries."}
         file_bytes: {type: integer, format: int64, description: The size of the database.}
         unused_bytes: {type: integer, format: int64, description: Its unused space.}
         reserve_bytes: {type: integer, format: int64, description: "Its reserve for votes, Raft snapshots and changes of members."}
@@ -1632,12 +1632,12 @@ components:
         since_start: {$ref: "#/components/schemas/Amount"}
         ever: {$ref: "#/components/schemas/Amount"}
         running_ms: {type: integer, format: int64, description: The time that `ever` covers.}
-        today_bytes: {type: integer, format: int64, description: "The bytes written today (UTC)."}
+        today_bytes: {type: integer, format: int64, description: "The bytes written today (UTC). It replaces the deprecated `today`."}
         today: {$ref: "#/components/schemas/Amount"}
         ever_since: {type: string, deprecated: true, description: Use `running_ms`.}
     Amount:
       type: object
-      description: "An amount of writes: `since_start` of the agent, or `ever`. `today` is deprecated in favour of `today_bytes`."
+      description: "The writes in the period that the field names."
       properties:
         bytes: {type: integer, format: int64, description: "The bytes written, without the journal of the file system."}
         syncs: {type: integer, format: int64, description: The number of flushes.}
@@ -1678,7 +1678,7 @@ components:
         app: {$ref: "#/components/schemas/AppState"}
     AppState:
       type: object
-      description: "The state machine of a [Go program](programs/go.md)."
+      description: "The state machine of a [Go program](programs/go.md#embed-the-agent)."
       properties:
         bytes: {type: integer, format: int64, description: The size of its last snapshot.}
         version: {type: integer, format: int64, description: The version that is in force.}
@@ -1716,8 +1716,8 @@ components:
       description: Each device has its own key pair.
       properties:
         preferred: {type: string, description: The ID of the invitation.}
-        older: {type: array, items: {type: string}, deprecated: true, description: There is no replacement.}
-        waiting: {type: array, items: {$ref: "#/components/schemas/MemberKeys"}, deprecated: true, description: There is no replacement.}
+        older: {type: array, items: {type: string}, deprecated: true, description: It is no longer reported.}
+        waiting: {type: array, items: {$ref: "#/components/schemas/MemberKeys"}, deprecated: true, description: It is no longer reported.}
         ahead: {type: array, items: {$ref: "#/components/schemas/MemberKeys"}, deprecated: true, description: There is no replacement.}
     MemberKeys:
       type: object

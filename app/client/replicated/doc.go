@@ -25,7 +25,7 @@
 //
 // The agent keeps a record for each device and build. A build consists of checksums of Options.Code, the Git
 // commit, the binary, the main package's path, and the compiler with its platform and flags (build.go). If the
-// outcome of the last commands was not recorded, they decide whether a starting program may replay those commands.
+// outcome of the last commands was not recorded, these checksums decide whether a starting program may replay them.
 //
 // # Commands from other senders
 //
@@ -36,5 +36,5 @@
 // A program's first hand-over needs a quorum. ReadStale waits only 0.1 s for it, and a stale start 0.5 s.
 //
 // While programs with different code run side by side, they record no outcome of a command from curl. The next
-// start treats that command like one before a power cut.
+// start treats that command as one whose outcome was not recorded.
 package replicated

@@ -143,10 +143,10 @@ var online = []entry{
 		"a worker of a [queue](docs/programs/queues.md) has not begun or finished a job for an hour, although there is one. It hangs, or " +
 			"its job is that long"},
 	{"object_stopped", api.LevelLook, ofCluster, objectStopped,
-		"the program of an [object](docs/reference/object-rules.md#errors-of-python-objects) cannot continue with its code, or cannot " +
+		"the program of an [object](docs/reference/object-rules.md#findings-about-objects) cannot continue with its code, or cannot " +
 			"store its whole state"},
 	{"object_unsure", api.LevelLook, ofCluster, objectUnsure,
-		"an object's program continues, but [may have lost a change](docs/reference/object-rules.md#errors-of-python-objects)"},
+		"an object's program continues, but [may have lost a change](docs/reference/object-rules.md#findings-about-objects)"},
 	{"object_differs", api.LevelLook, ofCluster, objectDiffers,
 		"an [object's](docs/programs/objects.md) state differed from its checkpoint"},
 	{"object_unsaved", api.LevelLook, ofCluster, objectUnsaved,
