@@ -271,7 +271,8 @@ func storageVolatile(f *Facts) []found {
 
 func alarmFailed(f *Facts) []found {
 	return f.when(f.Device.AlarmError != "", "The alarm program of "+f.self()+" does not work.",
-		"on_alarm: "+f.Device.AlarmError+". It must be the path of a program, without arguments.", "journalctl -u edgeraft")
+		"on_alarm: "+f.Device.AlarmError+". The setting must be a path without arguments, and the program runs in the agent's sandbox.",
+		"journalctl -u edgeraft   (it has the program's output)")
 }
 
 func homeAssistantFailed(f *Facts) []found {
