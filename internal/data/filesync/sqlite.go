@@ -53,7 +53,7 @@ func logStamp(root *os.Root, name string) stamp {
 // the content of the file.
 func (s *scanner) readSQLite(ctx context.Context, root *os.Root, name string, file stamp, content []byte, final bool) (copied []byte, why string) {
 	if !s.databases {
-		return nil, "it is a SQLite database; `edgeraft lock --files` copies those"
+		return nil, "it is a SQLite database; the option --data of `edgeraft service add` and `edgeraft lock` copies those"
 	}
 	if final && !hasCompanion(root, name) {
 		return content, ""
