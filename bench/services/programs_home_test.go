@@ -108,6 +108,8 @@ func (s *programSite) startHome(setup homeSetup, config string) *homeClient {
 	first.Says(setup.start + " && sync")
 	home := &homeClient{Site: s.Site, host: s.Net.Addr(first.Number)}
 	home.createOwner()
+	// Home Assistant saves a session a second later, so an earlier restart may lose it.
+	first.Soon("grep --quiet "+home.refresh+" "+setup.folder+"/.storage/auth", "")
 	return home
 }
 
