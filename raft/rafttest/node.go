@@ -198,6 +198,10 @@ func (c *Cluster) passTime(n *Node) {
 	} else {
 		n.ticked += Time(ticks) * n.tickLen
 	}
+	if ticks > 0 && n.core.Role() == raft.Leader {
+		// The ticks see the present voters, which the input after them may change.
+		c.check.noteQuorum(n, n.core.Status())
+	}
 	for range ticks {
 		role := n.core.Role()
 		n.core.Tick()
