@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -91,12 +93,31 @@ func TestExamples(t *testing.T) {
 			a := newAgent(t, lab.New(t, 1), 1)
 			a.start()
 			a.must("init")
+			a.awaitLeaderEvent()
 			prelude := map[string]string{}
 			for _, e := range examples {
 				a.runExample(fmt.Sprintf("%s:%d", name, e.line), prelude[e.language], e)
 				prelude[e.language] += strings.Join(preludes.FindAllString(e.code, -1), "\n") + "\n"
 			}
 		})
+	}
+}
+
+// awaitLeaderEvent waits until the events name a leader, as they do on a reader's cluster. They may
+// follow the answer of init.
+func (a *agent) awaitLeaderEvent() {
+	a.t.Helper()
+	ctx, cancel := context.WithTimeout(a.t.Context(), time.Minute)
+	defer cancel()
+	named := errors.New("a leader is named")
+	err := a.client.Events(ctx, func(e api.ClusterEvent) error {
+		if e.Leader != "" {
+			return named
+		}
+		return nil
+	})
+	if !errors.Is(err, named) {
+		a.t.Fatalf("wait for an event that names a leader: %v", err)
 	}
 }
 
