@@ -193,7 +193,7 @@ func (inv *invocation) agreeToRestore(ctx context.Context, status api.Status, h 
 	out := inv.stderr
 	fmt.Fprintf(out, "The backup has %s.\n", headerLine(h))
 	if h.ClusterID != status.Cluster.ID {
-		fmt.Fprintf(out, "It is of another cluster than this one (%s): its idempotency keys come in beside this one's.\n", format.Printable(status.Cluster.ID))
+		fmt.Fprintf(out, "It comes from another cluster than this one (%s). This cluster keeps its own idempotency keys, and adds those of the backup.\n", format.Printable(status.Cluster.ID))
 	}
 	if h.Stale {
 		fmt.Fprintf(out, "It was taken with --stale, on a device that %s.\n", lastWord(h.LeaderContactMS))

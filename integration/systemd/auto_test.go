@@ -93,7 +93,7 @@ func TestAutoData(t *testing.T) {
 		s.Holder("mosquitto", first, standby)
 		first.Says("edgeraft service move mosquitto " + standby.Name())
 		standby.Says("cat /var/lib/mosquitto/note", "kept")
-		standby.Says("edgeraft service add mosquitto --data /var/lib/mosquitto", "mosquitto --data=/opt/queue\n", "/var/lib/mosquitto follows")
+		standby.Says("edgeraft service add mosquitto --data /var/lib/mosquitto", "mosquitto --data=/opt/queue\n", "/var/lib/mosquitto is replicated")
 	})
 	s.step("a link that is made later", func() {
 		standby.Says("ln -s /opt/queue /var/lib/later && edgeraft service restart mosquitto")

@@ -180,13 +180,13 @@ func judgeFolder(p Place, moving []string) (Verdict, string) {
 		if p.Files == 0 && p.Clues&Mounted == 0 {
 			return ignore, ""
 		}
-		return Strands, "only " + folder + " of it follows"
+		return Strands, "only " + folder + " of it is replicated"
 	}
 	switch {
 	case p.Service != "":
 		return Stays, "it overlaps with a folder of the service " + p.Service + ", which may run on another device"
 	case p.Kind == File:
-		return Strands, "it is a single file, and only folders follow"
+		return Strands, "it is a single file, and only folders are replicated"
 	case p.Inner != "":
 		return Strands, "another file system is mounted at " + p.Inner + ". Name the folders beside that with --data"
 	case p.Lure != "":

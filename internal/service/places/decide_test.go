@@ -41,7 +41,7 @@ func TestDecideOnePlace(t *testing.T) {
 		{"unknown", "", Place{Path: "/home/pi", Kind: Folder, Clues: Writable, Common: true, Content: some}},
 		{"strands", "single file", Place{Path: "/home/pi/app.db", Kind: File, Clues: Open, Content: some}},
 		{"ask", "postgres also writes", Place{Path: "/var/lib/postgresql", Kind: Folder, Clues: Owned, Rival: "postgres", Content: some}},
-		{"follows /srv/moves", "/srv/moves follows", Place{Path: "/srv/moves/a", Kind: Folder, Clues: Open}},
+		{"follows /srv/moves", "/srv/moves is replicated", Place{Path: "/srv/moves/a", Kind: Folder, Clues: Open}},
 		{"strands", "only /opt/half/data", Place{Path: "/opt/half", Kind: Folder, Clues: Works, Content: some}},
 		{"stays, unknown", "cannot write", Place{Path: "/srv/other", Kind: Folder, Clues: Named, Foreign: true, Content: some}},
 		{"ask", "a person's folder", Place{Path: "/home/pi/Documents", Kind: Folder, Clues: Named, Personal: true, Content: some}},

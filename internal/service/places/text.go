@@ -46,7 +46,7 @@ func (d Decision) Text(chosen bool) string {
 	case chosen:
 		return fmt.Sprintf("%s: --data auto has chosen %s, because %s.", d.Part, d.Label(), d.Clues.reason())
 	case d.Verdict == Follows && d.Why == "":
-		return fmt.Sprintf("%s: %s follows.", d.Part, d.Label())
+		return fmt.Sprintf("%s: %s is replicated.", d.Part, d.Label())
 	case d.Verdict == Follows:
 		return fmt.Sprintf("%s: %s stays behind, as part of a folder that is named here, too.", d.Part, d.Label())
 	case d.Verdict == Take && !d.Proven():
