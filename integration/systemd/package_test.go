@@ -158,6 +158,9 @@ func (l *life) python() {
 // overlay file system of the container. This holds for root and for a user of the group. Doctor
 // tells any other user how to join the group.
 func (l *life) examine() {
+	for _, m := range l.machines { // new members first check whether they reach each other
+		m.Soon("edgeraft status", "Everything is fine.")
+	}
 	var all sync.WaitGroup
 	doctor := func(m *Machine, as string, well bool, words ...string) {
 		all.Go(func() {
