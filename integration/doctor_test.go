@@ -280,7 +280,7 @@ func TestDoctorOfOtherUser(t *testing.T) {
 	a := newAgent(t, net, 1, "EDGERAFT_DISCOVERY=off")
 	a.start()
 	a.must("init")
-	for _, dir := range []string{a.dir, filepath.Dir(a.dir), filepath.Dir(program[len(program)-1])} {
+	for _, dir := range []string{a.dir, filepath.Dir(a.dir), buildDir} {
 		if err := os.Chmod(dir, 0o755); err != nil {
 			t.Fatal(err)
 		}

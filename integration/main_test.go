@@ -53,15 +53,15 @@ func testAll(m *testing.M) int {
 	if runner := os.Getenv(envRunner); runner != "" {
 		program, slowness = append(program, runner), 5
 	}
+	dir, err := os.MkdirTemp("", "edgeraft-integration-")
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	defer os.RemoveAll(dir)
+	buildDir = dir
 	binary := os.Getenv(envBinary)
 	if binary == "" {
-		dir, err := os.MkdirTemp("", "edgeraft-integration-")
-		if err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			return 1
-		}
-		defer os.RemoveAll(dir)
-		buildDir = dir
 		binary = filepath.Join(dir, "edgeraft")
 		if err := buildProgram(binary, ""); err != nil {
 			fmt.Fprintln(os.Stderr, err)
