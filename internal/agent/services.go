@@ -2,9 +2,11 @@ package agent
 
 import (
 	"context"
+	"slices"
 
 	"github.com/edgeraft/edgeraft/app"
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/catalog"
@@ -18,6 +20,8 @@ type services struct {
 	relay     catalog.Relay
 	assessor  service.Assessor
 	shutdowns catalog.Shutdowns
+
+	allowVolatile bool // the folders of --data may lie in memory
 }
 
 func newServices(a *agent) *services {
@@ -25,6 +29,8 @@ func newServices(a *agent) *services {
 		catalog:  catalog.Catalog{Locks: a.locks, Require: a.requireLevel, Use: a.UseLevel},
 		programs: catalog.Programs{Changed: func() { a.health.changed.Wake() }},
 		relay:    catalog.Relay{Self: a.opened.Identity.ID, Send: a.relayTo},
+
+		allowVolatile: a.cfg.VolatileStorage == config.VolatileAllow,
 	}
 	s.shutdowns.Catalog = &s.catalog
 	s.shutdowns.Status = func(ctx context.Context) (api.Status, error) {
@@ -40,8 +46,24 @@ func (s *services) forSocket() *app.Services {
 
 // reports returns the state of this device's programs.
 func (s *services) reports() map[string]api.ProgramReport {
-	reports := s.programs.Reports()
+	reports := s.programReports()
 	catalog.AddUnits(reports, s.catalog.Specs())
+	return reports
+}
+
+// programReports returns what the wrappers and supervisors report. They do not read the agent's settings, so
+// volatile_storage applies here.
+func (s *services) programReports() map[string]api.ProgramReport {
+	reports := s.programs.Reports()
+	for name, report := range reports {
+		if report.Data == nil || !s.allowVolatile {
+			continue
+		}
+		data := *report.Data // the stored report is shared
+		data.Warnings = slices.DeleteFunc(slices.Clone(data.Warnings), func(w api.ServiceWarning) bool { return w.Code == api.WarningDataVolatile })
+		report.Data = &data
+		reports[name] = report
+	}
 	return reports
 }
 

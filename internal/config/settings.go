@@ -37,7 +37,7 @@ var Settings = []Setting{
 	{"bootstrap_expect", "number of new devices that start a cluster together (0: edgeraft init starts it)", func(c *Config) any { return &c.BootstrapExpect }, checkBootstrapExpect},
 	{"max_voters", "largest number of voters, an odd number", func(c *Config) any { return &c.MaxVoters }, checkMaxVoters},
 	{"dead_after", "time after which another device gets the vote of a silent one (0s: never)", func(c *Config) any { return &c.DeadAfter }, checkDeadAfter},
-	{"volatile_storage", "what happens if data_dir lies in memory: demote or allow", func(c *Config) any { return &c.VolatileStorage }, oneOf(func(c *Config) string { return c.VolatileStorage }, volatileDemote, VolatileAllow)},
+	{"volatile_storage", "what happens if data_dir or a folder of --data lies in memory: demote or allow", func(c *Config) any { return &c.VolatileStorage }, oneOf(func(c *Config) string { return c.VolatileStorage }, volatileDemote, VolatileAllow)},
 	{"timing.heartbeat", "time between two heartbeats of the leader", func(c *Config) any { return &c.Timing.Heartbeat }, checkHeartbeat},
 	{"timing.election", "time after which a silent leader is replaced, at the latest", func(c *Config) any { return &c.Timing.Election }, checkElection},
 	{"limits.command_bytes", "largest command or value in bytes", func(c *Config) any { return &c.Limits.CommandBytes }, checkCommandBytes},

@@ -109,7 +109,7 @@ var online = []entry{
 		"a file, a folder or a limit stops the copying on the devices that the finding names; or a disk has no room for the data, and no " +
 			"other finding says so"},
 	{"data_volatile", api.LevelLook, ofCluster, warnings(api.WarningDataVolatile),
-		"a folder of `--data`, or its journal, is [in memory](docs/operate/devices.md#use-a-read-only-root)"},
+		"a folder of `--data`, or its journal, is [in memory](docs/operate/devices.md#use-a-read-only-root), and `volatile_storage` does not allow that"},
 	{"data_wear", api.LevelLook, ofCluster, warnings(api.WarningDataWear),
 		"copying has written over 2 GiB a day for three hours"},
 	{"service_failing", api.LevelLook, ofCluster, perService(serviceFailing),
