@@ -340,6 +340,7 @@ func (u *unsorted) Restore(data []byte) error {
 }
 
 func TestUnsteadySnapshotStopsOnlyOtherCode(t *testing.T) {
+	testenv.Slow(t)
 	for name, suffix := range map[string]string{"JSON": "", "other bytes": "!"} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t, 1, 1)

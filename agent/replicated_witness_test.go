@@ -128,6 +128,7 @@ func TestReaderWithOtherCodeLeavesTheOutcomeToTheSender(t *testing.T) {
 }
 
 func TestEditedReaderDoesNotDisplaceARunningSender(t *testing.T) {
+	testenv.Slow(t)
 	for device, name := range []string{"on its device", "on another"} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t, 2, 1)

@@ -16,6 +16,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/app/object"
 	"github.com/edgeraft/edgeraft/app/queue"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -138,6 +139,7 @@ func (r sharedResource) exhaust(n *stackedNode, rng *rand.Rand, programs int) (t
 }
 
 func TestSmallUserFindsRoom(t *testing.T) {
+	testenv.Slow(t)
 	for name, r := range sharedResources {
 		for seed := range 2 {
 			t.Run(fmt.Sprint(name, "/", seed), func(t *testing.T) {

@@ -9,12 +9,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 // TestRandomSaves compares random sequences of saves, with truncations and
 // reopening, with a model. A failure names its seed.
 func TestRandomSaves(t *testing.T) {
+	testenv.Slow(t)
 	const sequences = 200
 	for seed := range uint64(sequences) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -81,6 +82,7 @@ func (d *device) step(p *printer) {
 
 // Whatever the broken workers do, a healthy one gets the good jobs done, and the bad ones set aside.
 func TestOnlyBadJobsAreSetAside(t *testing.T) {
+	testenv.Slow(t)
 	for seed := range uint64(100) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		d := trackedDevice(t)

@@ -367,6 +367,7 @@ func TestRecoverRefusesShorterLog(t *testing.T) {
 // TestRescuePowerCut: wherever the power fails, the device is unchanged or the command is complete. The
 // same command completes it then.
 func TestRescuePowerCut(t *testing.T) {
+	testenv.Slow(t)
 	for _, command := range commands {
 		t.Run(command, func(t *testing.T) {
 			c := newCutter(t, command)
@@ -386,6 +387,7 @@ func TestRescuePowerCut(t *testing.T) {
 // TestRescueKilled: the process is killed, the same command runs again, and then the power fails. The second
 // run must not take data for durable that the first one only wrote to the page cache.
 func TestRescueKilled(t *testing.T) {
+	testenv.Slow(t)
 	for _, command := range commands {
 		t.Run(command, func(t *testing.T) {
 			c := newCutter(t, command)
@@ -415,6 +417,7 @@ func TestRescueKilled(t *testing.T) {
 
 // TestRescueBadDisk: each call to the disk fails once, with ENOSPC or EIO.
 func TestRescueBadDisk(t *testing.T) {
+	testenv.Slow(t)
 	for _, command := range commands {
 		t.Run(command, func(t *testing.T) {
 			c := newCutter(t, command)

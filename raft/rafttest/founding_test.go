@@ -2,6 +2,8 @@ package rafttest
 
 import (
 	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // TestFounding runs many seeds of foundings (RunFounding).
@@ -37,6 +39,7 @@ func TestFounding(t *testing.T) {
 
 // TestFoundingCrash crashes each device at each step of a founding.
 func TestFoundingCrash(t *testing.T) {
+	testenv.Slow(t)
 	for _, expect := range []int{2, 3} {
 		steps := 0
 		for step := 1; ; step++ {

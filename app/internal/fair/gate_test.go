@@ -49,6 +49,7 @@ func TestEndlessNewUsersStayWithinTheirOutermostGroup(t *testing.T) {
 }
 
 func TestProposalsInFlightLeaveTheReserve(t *testing.T) {
+	testenv.Slow(t)
 	for seed := range uint64(40) {
 		testenv.Bubble(t, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 0))

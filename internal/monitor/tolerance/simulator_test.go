@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/rafttest"
 )
@@ -24,6 +25,7 @@ type failure struct {
 // Trials that differ only in the numbering of voters and learners, or in the links of the dead device, share
 // their runs of the simulator.
 func TestTheVerdictIsThatOfTheSimulator(t *testing.T) {
+	testenv.Slow(t)
 	simulated := map[failure]bool{}
 	verdicts := map[bool]int{}
 	for devices := 3; devices <= 5; devices++ {

@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 func TestGateOfAJobRestartsNothing(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	w := newWorld(t, "wiki.service")
 	w.expect(w.add(Options{}), "")

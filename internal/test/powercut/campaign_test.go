@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/test/powercut"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // cell is a row of the table: the origin of a story, and the mode of the power cut.
@@ -279,6 +280,7 @@ func (c *campaign) report(began time.Time) {
 // TestCampaign cuts the power of boltlog in many different states. The flag -states sets their
 // number.
 func TestCampaign(t *testing.T) {
+	testenv.Slow(t)
 	const stories = 7
 	rounds := max(2, *statesFlag/1000)
 	each := (*statesFlag + stories*rounds - 1) / (stories * rounds)
@@ -298,6 +300,7 @@ func TestCampaign(t *testing.T) {
 // of a later start. Then it restarts the process and cuts the power. Data that the first process
 // left only in the page cache must not count as durable in the second process.
 func TestKilledWhileStarting(t *testing.T) {
+	testenv.Slow(t)
 	const steps, starting, started = 2, 50, 10 // the number of checked states during and after the second start
 	c := newCampaign(t, *seedFlag)
 	w := teller{t: t, driver: newDriver(t)}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/test/powercut"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -97,6 +98,7 @@ func (f faulty) latched(r *run, failure error) error {
 // EROFS. The log must detect the error and refuse further saves. The disk without the page cache
 // must still have the acknowledged content.
 func TestEveryCallFails(t *testing.T) {
+	testenv.Slow(t)
 	const steps, states, most = 8, 6, 1000
 	c := newCampaign(t, *seedFlag)
 	f := faulty{teller: teller{t: t, driver: newDriver(t)}, steps: steps, seed: *seedFlag}

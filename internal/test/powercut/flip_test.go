@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/internal/test/powercut"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // flips counts the outcomes of flipped bits.
@@ -24,6 +25,7 @@ func (n flips) String() string {
 // save cannot be distinguished from a save that a power cut tore, and no later save proves that it
 // was acknowledged. So only the newest save may be missing there.
 func TestFlippedBits(t *testing.T) {
+	testenv.Slow(t)
 	w := teller{t: t, driver: newDriver(t)}
 	killed, err := w.goOn(newStory(smallRing+12), 25, *seedFlag)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/test/powercut"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 var trioRounds = flag.Int("trio-rounds", 40, "how often TestThreeCutAtOnce cuts the power of three devices at once (the long campaign: 5000)")
@@ -41,6 +42,7 @@ func tryTrio(t testing.TB, children []*child, seed uint64, bug trioBug) (cuts, c
 // random state. Afterwards every committed command exists once and in order, all votes are
 // preserved, and the cluster continues without help.
 func TestThreeCutAtOnce(t *testing.T) {
+	testenv.Slow(t)
 	children := []*child{newDriver(t), newDriver(t), newDriver(t)}
 	began, cuts, commands := time.Now(), 0, 0
 	for i := uint64(0); cuts < *trioRounds && !t.Failed(); i++ {
@@ -55,6 +57,7 @@ func TestThreeCutAtOnce(t *testing.T) {
 // TestControlThreeCutAtOnce checks that the test detects lost data. In one case all three disks lie
 // about syncs. In the other case the logs acknowledge saves before they write them.
 func TestControlThreeCutAtOnce(t *testing.T) {
+	testenv.Slow(t)
 	children := []*child{newDriver(t), newDriver(t), newDriver(t)}
 	const tries = 6
 	for name, bug := range map[string]trioBug{"lying disks": {disks: powercut.Faults{Lies: true}}, "early answers": {early: true}} {

@@ -30,6 +30,7 @@ var errCut = errors.New("the link is cut")
 // Both sides begin with different files. Streams break and the standby restarts. In the end it goes back to
 // a restore point.
 func TestRandomChanges(t *testing.T) {
+	testenv.Slow(t)
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
