@@ -19,7 +19,9 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 )
 
 var demoCommand = command{
@@ -70,6 +72,7 @@ type demo struct {
 	out      io.Writer
 	begun    time.Time
 	dir      string
+	opened   *os.File // dir, for socketIn
 	devices  []*demoDevice
 	reserved net.PacketConn // holds the port of the agents
 	// The programs of all devices write to one pipe. Each line is one write, so lines do not mix.
@@ -115,8 +118,15 @@ func (d *demo) run(ctx context.Context) error {
 
 // startDevices starts three agents without a key. They know each other's address.
 func (d *demo) startDevices(ctx context.Context) (err error) {
-	if d.dir, err = os.MkdirTemp("", "edgeraft-demo-"); err != nil {
-		return fmt.Errorf("make a directory for the demonstration: %w", err)
+	parent, err := safepath.Resolve(os.TempDir()) // `lock --data` applies the same rule to links, but only its log would say so
+	if err != nil {
+		return fmt.Errorf("find the temporary directory (TMPDIR): %w", err)
+	}
+	if d.dir, err = os.MkdirTemp(parent, "edgeraft-demo-"); err != nil {
+		return fmt.Errorf("make a directory for the demonstration: %w; name another place with TMPDIR", err)
+	}
+	if d.opened, err = os.Open(d.dir); err != nil {
+		return fmt.Errorf("open the directory of the demonstration: %w", err)
 	}
 	if d.pipeOut, d.pipeIn, err = os.Pipe(); err != nil {
 		return fmt.Errorf("make a pipe: %w", err)
@@ -132,9 +142,9 @@ func (d *demo) startDevices(ctx context.Context) (err error) {
 	peers := fmt.Sprintf("127.0.0.2:%[1]s,127.0.0.3:%[1]s,127.0.0.4:%[1]s", port)
 	for i, name := range names {
 		home := filepath.Join(d.dir, name)
-		a := &demoDevice{name: name, log: home + ".log", client: client.New(home + ".sock")}
+		a := &demoDevice{name: name, log: home + ".log", client: client.New(socketIn(d.opened, name+".sock"))}
 		a.args = []string{
-			"run", "--config", os.DevNull, "--name", name, "--data-dir", home, "--socket", a.client.Socket(),
+			"run", "--name", name, "--data-dir", home, "--socket", a.client.Socket(),
 			"--key-file", home + ".key", "--udp-listen", strings.Split(peers, ",")[i], "--discovery", "off", "--peers", peers,
 			"--volatile-storage", "allow", // the temporary directory may be a tmpfs
 		}
@@ -150,6 +160,15 @@ func (d *demo) startDevices(ctx context.Context) (err error) {
 	return nil
 }
 
+// socketIn returns a path for a socket in dir. If the plain path is too long for a socket, the result leads
+// through the descriptor of dir, and is valid for the processes of this user while dir is open.
+func socketIn(dir *os.File, name string) string {
+	if path := filepath.Join(dir.Name(), name); len(path) < len(syscall.RawSockaddrUnix{}.Path) {
+		return path
+	}
+	return fmt.Sprintf("/proc/%d/fd/%d/%s", os.Getpid(), dir.Fd(), name)
+}
+
 // command returns this same program for a device, in the environment of the demonstration but for
 // settings that are meant for real agents.
 func (a *demoDevice) command(ctx context.Context, args ...string) (*exec.Cmd, error) {
@@ -159,7 +178,7 @@ func (a *demoDevice) command(ctx context.Context, args ...string) (*exec.Cmd, er
 	}
 	cmd := exec.CommandContext(ctx, self, args...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(s string) bool { return strings.HasPrefix(s, "EDGERAFT_") })
-	cmd.Env = append(cmd.Env, "EDGERAFT_SOCKET="+a.client.Socket(), "EDGERAFT="+self, "DEVICE="+a.name)
+	cmd.Env = append(cmd.Env, "EDGERAFT_CONFIG="+os.DevNull, "EDGERAFT_SOCKET="+a.client.Socket(), "EDGERAFT="+self, "DEVICE="+a.name)
 	// Should the demonstration be killed, its processes must not live on.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	return cmd, nil
@@ -333,9 +352,7 @@ func (d *demo) restorePower(ctx context.Context) error {
 		return err
 	}
 	d.say("%s has power again.", off.name)
-	st, err := d.awaitStatus(ctx, func(st api.Status) bool { // one device runs the program, and all others wait
-		return st.Cluster.Leader != "" && !slices.ContainsFunc(st.Findings, isOpen) && len(st.Locks) == 1 && len(st.Locks[0].Waiting) == len(d.devices)-1
-	})
+	st, err := d.awaitStatus(ctx, d.hasRecovered)
 	if err != nil {
 		return err
 	}
@@ -355,6 +372,12 @@ func (d *demo) restorePower(ctx context.Context) error {
 	return nil
 }
 
+// hasRecovered reports whether a status says that everything is fine, one device runs the program, and all others wait.
+func (d *demo) hasRecovered(st api.Status) bool {
+	fine := st.Answer.Text == health.AllFine && !slices.ContainsFunc(st.Findings, isOpen)
+	return fine && st.Cluster.Leader != "" && len(st.Locks) == 1 && len(st.Locks[0].Waiting) == len(d.devices)-1
+}
+
 // isOpen reports whether a finding is more than the note about the last second before the power cut.
 func isOpen(f api.Finding) bool { return f.Code != api.WarningDataUnsent }
 
@@ -368,7 +391,7 @@ func (d *demo) awaitStatus(ctx context.Context, wanted func(api.Status) bool) (s
 			select {
 			case <-time.After(20 * time.Millisecond):
 			case <-ctx.Done():
-				return st, fmt.Errorf("wait for %s, whose status is %q: %w", a.name, st.Answer.Text, errors.Join(ctx.Err(), err))
+				return st, fmt.Errorf("wait for %s, whose status is %q: %w", a.name, strings.TrimSpace(st.Answer.Text+" "+st.Answer.Detail), errors.Join(ctx.Err(), err))
 			}
 		}
 	}
@@ -392,6 +415,9 @@ func (d *demo) cleanUp() error {
 	for _, a := range d.devices {
 		errs = append(errs, a.cutPower())
 		a.client.Close()
+	}
+	if d.opened != nil {
+		errs = append(errs, d.opened.Close())
 	}
 	if d.reserved != nil {
 		errs = append(errs, d.reserved.Close())

@@ -8,6 +8,9 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
+// AllFine is the verdict on a cluster in which nothing needs a person or a wait.
+const AllFine = "Everything is fine."
+
 // leading returns the position of the finding of which the answer tells, or -1.
 func leading(all []api.Finding) int {
 	if len(all) == 0 {
@@ -30,7 +33,7 @@ func lacksQuorum(x api.Finding) bool { return x.Code == "no_quorum" || x.Code ==
 func answer(f *Facts, all []api.Finding) api.Answer {
 	first := leading(all)
 	if first < 0 {
-		return api.Answer{Level: api.LevelFine, Text: "Everything is fine.", Detail: f.about()}
+		return api.Answer{Level: api.LevelFine, Text: AllFine, Detail: f.about()}
 	}
 	reason := all[first]
 	a := api.Answer{Level: all[0].Level, Detail: reason.Text}
