@@ -70,7 +70,7 @@ func (p *process) through(intercept func(http.ResponseWriter, *http.Request) boo
 		// An agent that is away gives no answer. The usual 502 would be a refusal for good.
 		ErrorHandler: func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) },
 	}
-	path := filepath.Join(p.t.TempDir(), "s")
+	path := filepath.Join(testenv.ShortDir(p.t), "s")
 	l, err := net.Listen("unix", path)
 	p.check(err)
 	server := &httptest.Server{Listener: l, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

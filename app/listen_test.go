@@ -17,7 +17,7 @@ import (
 func TestListenMakesDirectoryAndMode(t *testing.T) {
 	old := syscall.Umask(0) // the umask that removes no permission
 	defer syscall.Umask(old)
-	path := filepath.Join(t.TempDir(), "run", "edgeraft", "s")
+	path := filepath.Join(testenv.ShortDir(t), "run", "edgeraft", "s")
 	l, err := Listen(path, "no-such-group")
 	if err != nil {
 		t.Fatal(err)
@@ -40,7 +40,7 @@ func TestListenMakesDirectoryAndMode(t *testing.T) {
 func TestTheSocketIsNeverOpenToOthers(t *testing.T) {
 	old := syscall.Umask(0)
 	defer syscall.Umask(old)
-	path := filepath.Join(t.TempDir(), "s")
+	path := filepath.Join(testenv.ShortDir(t), "s")
 	l, err := bind(path)
 	if err != nil {
 		t.Fatal(err)
@@ -56,7 +56,7 @@ func TestTheSocketIsNeverOpenToOthers(t *testing.T) {
 }
 
 func TestListenRemovesOnlyWhatIsStale(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "s")
+	path := filepath.Join(testenv.ShortDir(t), "s")
 	first, err := Listen(path, "")
 	if err != nil {
 		t.Fatal(err)
@@ -92,7 +92,7 @@ func TestListenRemovesOnlyWhatIsStale(t *testing.T) {
 // The race window is short, so the test repeats the start 100 times.
 func TestListenAtOnce(t *testing.T) {
 	for range 100 {
-		path := filepath.Join(t.TempDir(), "s")
+		path := filepath.Join(testenv.ShortDir(t), "s")
 		stale, err := Listen(path, "")
 		if err != nil {
 			t.Fatal(err)

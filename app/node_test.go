@@ -21,6 +21,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -206,7 +207,7 @@ type limits struct{ valueBytes, bodyBytes, requests, watchers int }
 
 func serve(t *testing.T, l limits, history int, adapt ...func(*instantNode, *Config)) *socket {
 	t.Helper()
-	s := &socket{t: t, path: filepath.Join(t.TempDir(), "s")}
+	s := &socket{t: t, path: filepath.Join(testenv.ShortDir(t), "s")}
 	s.history = NewHistory(history)
 	s.node = newInstantNode(s.history, envelope.Limits{Keys: 4})
 	log := slog.New(slog.NewTextHandler(panicSpotter{t}, nil))

@@ -18,6 +18,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/access"
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // limit serves a limited socket beside s. Its stop revokes the grant. The test is the agent's user, which
@@ -25,7 +26,7 @@ import (
 func (s *socket) limit(grant access.Grant) *socket {
 	s.t.Helper()
 	limited := *s
-	limited.path = filepath.Join(s.t.TempDir(), "s")
+	limited.path = filepath.Join(testenv.ShortDir(s.t), "s")
 	listener, err := ListenLimited(limited.path)
 	if err != nil {
 		s.t.Fatal(err)

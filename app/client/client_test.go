@@ -16,13 +16,14 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // agent serves a socket with handler. Package app tests the calls against a real server. The tests
 // here need answers that a real server does not send.
 func agent(t *testing.T, handler http.HandlerFunc) *Client {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "s")
+	path := filepath.Join(testenv.ShortDir(t), "s")
 	l, err := net.Listen("unix", path)
 	if err != nil {
 		t.Fatal(err)

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // fakeAgent serves a Unix socket with a handler of the test's and records the
@@ -28,7 +30,7 @@ type fakeAgent struct {
 func serveFake(t *testing.T, socket string, handler http.HandlerFunc) *fakeAgent {
 	t.Helper()
 	if socket == "" {
-		socket = filepath.Join(t.TempDir(), "s")
+		socket = filepath.Join(testenv.ShortDir(t), "s")
 	}
 	listener, err := net.Listen("unix", socket)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/internal/config"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 const members = `[
@@ -293,7 +294,7 @@ func (c *countingWriter) Write(b []byte) (int, error) {
 }
 
 func TestUnreachable(t *testing.T) {
-	socket := filepath.Join(t.TempDir(), "s")
+	socket := filepath.Join(testenv.ShortDir(t), "s")
 	for _, line := range []string{"status", "get k", "put k v", "delete k", "list", "propose c", "watch", "members list", "members remove attic"} {
 		got := runLine(t, "", append(strings.Fields(line), "--socket", socket)...)
 		if got.code != 3 || !strings.Contains(got.stderr, socket) || got.stdout != "" {

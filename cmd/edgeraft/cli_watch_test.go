@@ -14,6 +14,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // watchAgent answers status with an applied index and a cluster, and each
@@ -182,7 +183,7 @@ func TestWatchResumes(t *testing.T) {
 func TestWatchOverARestart(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	socket := filepath.Join(t.TempDir(), "s")
+	socket := filepath.Join(testenv.ShortDir(t), "s")
 	first := serveFake(t, socket, (&watchAgent{applied: "0", cluster: "c", streams: []string{event(1, "a", false)}, ended: func() {}}).ServeHTTP)
 
 	stdout := &countingWriter{after: 1, then: func() {}}

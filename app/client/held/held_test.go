@@ -22,7 +22,7 @@ func TestLock(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	var renewals, released atomic.Int32
-	listener, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
+	listener, err := net.Listen("unix", filepath.Join(testenv.ShortDir(t), "s"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +57,7 @@ func TestFirstRenewalFails(t *testing.T) {
 	t.Parallel()
 	var held atomic.Bool
 	var renewals atomic.Int32
-	listener, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
+	listener, err := net.Listen("unix", filepath.Join(testenv.ShortDir(t), "s"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // TestPresentLeavesAtALaggingAgent uses an agent whose own state lacks the plain put at index 9.
@@ -40,7 +41,7 @@ func TestPresentLeavesAtALaggingAgent(t *testing.T) {
 		}
 		fmt.Fprint(w, `{"index":8}`)
 	})
-	listener, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
+	listener, err := net.Listen("unix", filepath.Join(testenv.ShortDir(t), "s"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // The answer may be that of an agent that has stopped since, or that had not yet replayed its log.
@@ -17,7 +18,7 @@ func TestAnswerFromBeforeANewStreamSettlesNothing(t *testing.T) {
 	o.handover = handover{turn: make(chan struct{}, 1), introduced: true, owed: true}
 	o.machine.at = api.Position{Lineage: "first", Number: 3}
 	o.machine.restoredAt = 3
-	path := filepath.Join(t.TempDir(), "s")
+	path := filepath.Join(testenv.ShortDir(t), "s")
 	listener, err := net.Listen("unix", path)
 	if err != nil {
 		t.Fatal(err)

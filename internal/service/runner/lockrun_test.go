@@ -65,7 +65,7 @@ type agent struct {
 
 func newAgent(t *testing.T) *agent {
 	a := &agent{releases: make(chan bool, 100), renewals: make(chan bool, 1)}
-	socket := filepath.Join(t.TempDir(), "s")
+	socket := filepath.Join(testenv.ShortDir(t), "s")
 	listener, err := net.Listen("unix", socket)
 	if err != nil {
 		t.Fatal(err)
