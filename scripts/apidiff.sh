@@ -5,7 +5,9 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 source scripts/lib.sh
 
-for release in 623af0f 9c539d0 c403432 96b4109 d15b1d6; do
+first=623af0f
+later=(9c539d0 c403432 96b4109 d15b1d6 c382c5f8)
+for release in "$first" "${later[@]}"; do
 	have_release "$release" || exit 0
 done
 module=$(go list -m)
@@ -50,9 +52,8 @@ compare() {
 
 failed=0
 run_apidiff -w "$work/current.api" "$module"
-compare d15b1d6 /dev/null
-compare 96b4109 /dev/null
-compare c403432 /dev/null
-compare 9c539d0 /dev/null
-compare 623af0f docs/reference/breaks-0.1.txt
+for release in "${later[@]}"; do
+	compare "$release" /dev/null
+done
+compare "$first" docs/reference/breaks-0.1.txt
 exit "$failed"

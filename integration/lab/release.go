@@ -12,11 +12,12 @@ import (
 
 // The released revisions, oldest first, whose programs and data must keep working.
 const (
-	FirstRelease    = "623af0f" // 0.1
-	PreviousRelease = "9c539d0" // 0.2, the last one without supervisors and --data
-	ThirdRelease    = "c403432" // 0.3
-	FourthRelease   = "96b4109" // 0.4
-	FifthRelease    = "d15b1d6" // 0.5
+	FirstRelease    = "623af0f"  // 0.1
+	PreviousRelease = "9c539d0"  // 0.2, the last one without supervisors and --data
+	ThirdRelease    = "c403432"  // 0.3
+	FourthRelease   = "96b4109"  // 0.4
+	FifthRelease    = "d15b1d6"  // 0.5
+	SixthRelease    = "c382c5f8" // 0.6
 )
 
 // NextVersion returns the version of the files that scripts/test.sh releases. The test runs two folders below the root.
