@@ -4,7 +4,7 @@
 # their packages. Run it as root, once for each new release. Needs Go, git, curl, Python, and the
 # tools of scripts/test-deps.sh for devices with systemd and Docker.
 #
-#   scripts/make-fixtures.sh d15b1d6
+#   scripts/make-fixtures.sh c382c5f8
 set -eu
 cd "$(dirname "$0")/.."
 revision=${1:?give the revision of a release}
@@ -16,6 +16,8 @@ mkdir -p "$out"
 cd "$work"
 touch empty.toml
 export EDGERAFT_CONFIG="$work/empty.toml" EDGERAFT_CLUSTER=home EDGERAFT_DISCOVERY=off EDGERAFT_LIMITS_LOG_BYTES=1048576
+# Deadlines count on the uptime clock of one boot. No test shares this boot, so all machines judge them alike.
+export BOOT_ID=fixtures
 
 use() { # revision
 	program=$work/$1/edgeraft
@@ -68,14 +70,19 @@ write() { # prefix
 	if has_services; then write_services "$1"; fi
 	if has_objects; then write_object "$1"; fi
 	if has_queues; then write_queue "$1"; fi
-	if has_seals; then write_seals "$1"; fi
+	if has_seals; then write_ledger "$1"; fi
+	if has_job_terms; then write_job_terms "$1"; fi
 }
 has_services() { [ -d "$revision/internal/service/supervisor" ]; }
 has_objects() { [ -d "$revision/app/object" ]; }
 has_queues() { [ -d "$revision/app/queue" ]; }
 has_seals() { [ -e "$revision/python/edgeraft/_meaning.py" ]; }
 has_grants() { [ -d "$revision/internal/grants" ]; }
-has_stopped_parts() { [ -e "$revision/internal/service/supervisor/stopped.go" ]; }
+has_memory() { [ -d "$revision/internal/service/memory" ]; }
+has_stopped_parts() { has_memory || [ -e "$revision/internal/service/supervisor/stopped.go" ]; }
+has_job_terms() { grep -qs JobScheduled "$revision/app/api/queues.go"; }
+has_outbox() { [ -d "$revision/app/internal/outbox" ]; }
+has_rename() { grep -qs '^### members rename' "$revision/docs/reference/commands.md"; }
 call() { # method path [body]
 	curl -fsS --unix-socket single.sock -X "$1" "http://localhost/v1/$2" ${3:+-d "$3"}
 }
@@ -107,8 +114,40 @@ write_queue() { # name
 	call POST "queues/$1/put?attempts=1" 'bed 2'
 	call POST "queues/$1/put" 'bed 3'
 }
+# One queue has a scheduled job, one with a deadline and a plain one. Another queue has ordered jobs.
+write_job_terms() { # prefix
+	on single queue put --after 1000h --within 10m "$1-timed" later
+	on single queue put --within 2000h "$1-timed" urgent
+	on single queue put "$1-timed" plain
+	on single queue put --ordered "$1-ordered" open
+	on single queue put --ordered "$1-ordered" close
+	on single queue put "$1-ordered" report
+}
+# Device shed has got the name cellar, has lost its quorum, and has then put jobs into its outbox.
+write_outbox() {
+	start house
+	on house init
+	start shed 27522
+	on shed join --file house/cluster.key
+	await on shed members rename cellar
+	await on shed queue put readings committed
+	crash house
+	on shed queue put --outbox readings first
+	printf '\000\377' | on shed queue put --outbox readings -
+	head -c 20000 /dev/zero | tr '\000' x | on shed queue put --outbox readings -
+	on shed queue put --outbox --idempotency-key last --attempts 1 readings last
+	on shed queue put --outbox --after 1000h --within 10m timed later
+	on shed queue put --outbox --within 2000h timed urgent
+	on shed queue put --outbox timed plain
+	on shed queue put --outbox --ordered ordered open
+	on shed queue put --outbox --ordered ordered close
+	on shed queue put --outbox ordered report
+	crash shed
+	store house house
+	store shed shed
+}
 # An object of the release's Python module, with a last command whose outcome no checkpoint has.
-write_seals() { # prefix
+write_ledger() { # prefix
 	AMOUNTS='10 20 30' LIMIT=25 EDGERAFT_SOCKET=$work/single.sock PYTHONPATH=$revision/python \
 		python3 "$repository/internal/agent/testdata/ledger.py" "$1-ledger" | grep -Fx '[10, 20, 25]'
 }
@@ -175,6 +214,7 @@ use "$revision"
 # Each prefix names the part of the database in which its keys end up.
 start single
 on single init
+if has_rename; then await on single members rename attic; fi
 write snapshot
 for _ in 1 2 3 4 5 6; do head -c 60000 /dev/zero | on single put filler -; done
 on single delete filler
@@ -199,6 +239,9 @@ on restored restore --yes "$out/single.backup"
 crash restored
 store restored restored
 
+if has_outbox; then
+	write_outbox
+fi
 if has_services; then
 	write_files internal/service/supervisor
 fi

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/integration/systemd"
 )
 
@@ -28,12 +29,23 @@ services:
     command: [sleep, "100001"]
 `
 
+// records names the files in which a supervisor notes a finished job and a stopped part, and a text that shows each note.
+type records struct {
+	done, doneMark string
+	held, heldMark string
+}
+
 func TestMain(m *testing.M) { systemd.Main(m) }
 
 // scripts/make-fixtures.sh runs this file. It stores the files of a release's real supervisors, for
 // internal/service/supervisor/release_project_test.go.
 func TestWriteProject(t *testing.T) {
-	s := systemd.NewCustomSite(t, systemd.Newest, os.Getenv("RELEASE"), func(*systemd.Machine) {})
+	release := os.Getenv("RELEASE")
+	files := records{done: "parts.json", doneMark: `"done"`, held: "parts.json", heldMark: `"hold"`}
+	if release == lab.FifthRelease {
+		files = records{done: "images.json", doneMark: `"jobs"`, held: "wait.json", heldMark: "app"}
+	}
+	s := systemd.NewCustomSite(t, systemd.Newest, release, func(*systemd.Machine) {})
 	holder := s.Machines[0]
 	standby := s.Machines[1]
 	for _, m := range []*systemd.Machine{holder, standby} {
@@ -44,13 +56,13 @@ func TestWriteProject(t *testing.T) {
 	holder.Says("edgeraft service add shop --compose /srv/shop --data /srv/shop/data --access shop --allow-fetch")
 	standby.Says("edgeraft service add shop")
 	s.Holder("shop", holder, standby)
-	holder.Soon("grep jobs /etc/edgeraft/services/shop/images.json", "")
+	holder.Soon("cat /etc/edgeraft/services/shop/"+files.done, files.doneMark)
 	holder.Says("cd /srv/shop && docker compose stop app")
 	holder.Soon("edgeraft service status shop", "the container app was stopped")
-	holder.Soon("cat /etc/edgeraft/services/shop/wait.json", "app")
+	holder.Soon("cat /etc/edgeraft/services/shop/"+files.held, files.heldMark)
 	standby.Soon("test -s /etc/edgeraft/services/shop/holder.json", "")
 
-	store(t, holder, "holder.tar.gz", "etc/edgeraft/services run/edgeraft-services/shop/wait.json")
+	store(t, holder, "holder.tar.gz", "etc/edgeraft/services run/edgeraft-services/shop/"+files.held)
 	store(t, standby, "standby.tar.gz", "etc/edgeraft/services")
 }
 
