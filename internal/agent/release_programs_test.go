@@ -37,18 +37,28 @@ func checkEachFixture(t *testing.T, release string, check func(served)) {
 
 func TestQueuesOfReleaseOpenWhole(t *testing.T) {
 	testenv.Slow(t)
-	checkEachFixture(t, lab.FifthRelease, func(s served) {
-		worker, err := s.AcquireLock(s.t.Context(), "worker", client.AcquireOptions{TTL: 15 * time.Minute})
-		must(s.t, err)
-		for _, queue := range []string{"snapshot", "sealed", "ring"} {
-			s.expectJobs(queue, `bed 1: failed, 1 attempts, "no water"`, `bed 2: waiting, 0 attempts, ""`, `bed 3: waiting, 0 attempts, ""`)
+	for _, release := range []string{lab.FifthRelease, lab.SixthRelease} {
+		checkEachFixture(t, release, served.expectFixtureQueues)
+	}
+}
 
-			// The second job allows only one attempt.
-			must(s.t, s.FailJob(s.t.Context(), s.takeJob(queue, worker), "frost"))
-			must(s.t, s.FinishJob(s.t.Context(), s.takeJob(queue, worker)))
-			s.expectJobs(queue, `bed 1: failed, 1 attempts, "no water"`, `bed 2: failed, 1 attempts, "frost"`)
-		}
-	})
+func (s served) expectFixtureQueues() {
+	worker := s.newWorker()
+	for _, queue := range []string{"snapshot", "sealed", "ring"} {
+		s.expectJobs(queue, `bed 1: failed, 1 attempts, "no water"`, `bed 2: waiting, 0 attempts, ""`, `bed 3: waiting, 0 attempts, ""`)
+
+		// The second job allows only one attempt.
+		must(s.t, s.FailJob(s.t.Context(), s.takeJob(queue, worker), "frost"))
+		must(s.t, s.FinishJob(s.t.Context(), s.takeJob(queue, worker)))
+		s.expectJobs(queue, `bed 1: failed, 1 attempts, "no water"`, `bed 2: failed, 1 attempts, "frost"`)
+	}
+}
+
+func (s served) newWorker() api.Lock {
+	s.t.Helper()
+	worker, err := s.AcquireLock(s.t.Context(), "worker", client.AcquireOptions{TTL: 15 * time.Minute})
+	must(s.t, err)
+	return worker
 }
 
 func (s served) expectJobs(queue string, want ...string) {
@@ -84,6 +94,20 @@ func TestSealedObjectsOfReleaseOpenWhole(t *testing.T) {
 	checkEachFixture(t, lab.FifthRelease, func(s served) {
 		s.expectLedgers("26", "state_differs")
 		s.expectLedgers("25", "[10, 20, 25, 5]")
+	})
+}
+
+// The release's module has booked the same amounts. The log has their outcomes, so another limit changes none of them.
+func TestOutcomesOfReleaseOpenWhole(t *testing.T) {
+	testenv.Slow(t)
+	testenv.Command(t, "python3", "python3")
+	checkEachFixture(t, lab.SixthRelease, func(s served) {
+		for _, name := range []string{"snapshot-ledger", "sealed-ledger", "ring-ledger"} {
+			if o, err := s.Object(s.t.Context(), name); err != nil || o.Checkpoint >= o.Number {
+				s.t.Fatalf("%s has no command after its checkpoint: %+v, %v", name, o, err)
+			}
+		}
+		s.expectLedgers("4", "[10, 20, 25, 4]")
 	})
 }
 

@@ -176,11 +176,16 @@ func (s served) expectFixtureState(release string) {
 			}
 		}
 	}
+	keys := uint64(15)
 	idempotencyKeys := uint64(9)
-	if release == lab.FifthRelease {
+	switch release {
+	case lab.FifthRelease:
 		idempotencyKeys += 18 // three ledgers, each with three commands and their seals
+	case lab.SixthRelease:
+		keys += 3             // the module marks the first checkpoint of each ledger as checked
+		idempotencyKeys += 30 // 18 jobs from the command line, and three ledgers, each with three commands and that mark
 	}
-	if st, err := s.Status(s.t.Context()); err != nil || st.State.Keys != 15 || st.State.IdempotencyKeys != idempotencyKeys {
+	if st, err := s.Status(s.t.Context()); err != nil || st.State.Keys != keys || st.State.IdempotencyKeys != idempotencyKeys {
 		s.t.Errorf("the state has %+v: %v", st.State, err)
 	}
 }
@@ -253,6 +258,7 @@ func TestFoldersOfReleasesOpenWhole(t *testing.T) {
 	for _, fixture := range []string{
 		"623af0f/single", "623af0f/restored", "623af0f/staged", "623af0f/set-aside", "9c539d0/single", "9c539d0/restored",
 		"c403432/single", "c403432/restored", "96b4109/single", "96b4109/restored", "d15b1d6/single", "d15b1d6/restored",
+		"c382c5f8/single", "c382c5f8/restored",
 	} {
 		t.Run(fixture, func(t *testing.T) {
 			release, _, _ := strings.Cut(fixture, "/")
@@ -263,7 +269,7 @@ func TestFoldersOfReleasesOpenWhole(t *testing.T) {
 				switch release {
 				case lab.ThirdRelease:
 					s.expectFixtureServices(api.ServiceSpec{})
-				case lab.FourthRelease, lab.FifthRelease:
+				case lab.FourthRelease, lab.FifthRelease, lab.SixthRelease:
 					s.expectFixtureServices(api.ServiceSpec{Freeze: true, Fast: true, Meant: []string{"/etc/hostname"}})
 					s.expectFixtureObjects()
 				}
@@ -275,7 +281,7 @@ func TestFoldersOfReleasesOpenWhole(t *testing.T) {
 }
 
 func TestBackupsOfReleasesRestore(t *testing.T) {
-	for _, release := range []string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease, lab.FourthRelease, lab.FifthRelease} {
+	for _, release := range []string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease, lab.FourthRelease, lab.FifthRelease, lab.SixthRelease} {
 		t.Run(release, func(t *testing.T) {
 			s := serve(t, folderOf(t, ""))
 			s.expect("POST /v1/init", "", "", "cluster_id")
@@ -283,7 +289,7 @@ func TestBackupsOfReleasesRestore(t *testing.T) {
 			s.expect("POST /v1/restore", "", strings.Replace(string(contentOf(t, path)), "second", "SECOND", 1), "damaged")
 			s.restoreFile(path)
 			s.expectFixtureState(release)
-			if release == lab.FourthRelease || release == lab.FifthRelease {
+			if slices.Contains([]string{lab.FourthRelease, lab.FifthRelease, lab.SixthRelease}, release) {
 				s.expectFixtureObjects()
 			}
 			if all, err := s.Locks(t.Context()); err != nil || len(all.Locks) > 0 {

@@ -11,7 +11,13 @@ import (
 
 // The release's `access add` has written the files: scripts/make-fixtures.sh.
 func TestGrantsOfReleaseOpenWhole(t *testing.T) {
-	store := Store{Dir: filepath.Join("testdata", lab.FifthRelease)}
+	for _, release := range []string{lab.FifthRelease, lab.SixthRelease} {
+		t.Run(release, func(t *testing.T) { expectGrantsOf(t, release) })
+	}
+}
+
+func expectGrantsOf(t *testing.T, release string) {
+	store := Store{Dir: filepath.Join("testdata", release)}
 	names, err := store.Names()
 	if err != nil {
 		t.Fatal(err)

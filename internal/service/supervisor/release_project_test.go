@@ -17,12 +17,12 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 )
 
-// releasedShop unpacks what the real supervisor of release 0.5 has stored on a device, after `docker compose stop app`
+// releasedShop unpacks what the real supervisor of a release has stored on a device, after `docker compose stop app`
 // on the holder: scripts/make-fixtures.sh.
-func releasedShop(t *testing.T, device string) (service.Root, service.Spec) {
+func releasedShop(t *testing.T, release, device string) (service.Root, service.Spec) {
 	t.Helper()
 	root := service.Root(t.TempDir())
-	archive := filepath.Join("testdata", lab.FifthRelease, device+".tar.gz")
+	archive := filepath.Join("testdata", release, device+".tar.gz")
 	if out, err := exec.Command("tar", "-xzf", archive, "-C", string(root)).CombinedOutput(); err != nil {
 		t.Fatalf("unpack %s: %v: %s", archive, err, out)
 	}
@@ -32,6 +32,13 @@ func releasedShop(t *testing.T, device string) (service.Root, service.Spec) {
 	}
 	expectWholeFile(t, &accepted, root.Path(service.AcceptedFile("shop")))
 	return root, accepted.Spec
+}
+
+// forEachProject checks each release that has stored the shop.
+func forEachProject(t *testing.T, check func(t *testing.T, release string)) {
+	for _, release := range []string{lab.FifthRelease, lab.SixthRelease} {
+		t.Run(release, func(t *testing.T) { check(t, release) })
+	}
 }
 
 // expectWholeFile fails unless loaded has every field of a JSON file, with its value.
@@ -54,7 +61,7 @@ func expectWholeFile[T any](t *testing.T, loaded *T, path string) {
 }
 
 func TestStoppedPartOfReleaseStaysDown(t *testing.T) {
-	root, spec := releasedShop(t, "holder")
+	root, spec := releasedShop(t, lab.FifthRelease, "holder")
 	t.Run("after a restart of the supervisor", func(t *testing.T) { expectStoppedApp(t, root, spec) })
 	if err := os.Remove(root.Path(service.RuntimeDir + "/shop/wait.json")); err != nil {
 		t.Fatal(err)
@@ -99,20 +106,28 @@ func expectStoppedApp(t *testing.T, root service.Root, spec service.Spec) {
 }
 
 func TestLastHoldOfReleaseOpensWhole(t *testing.T) {
-	root, _ := releasedShop(t, "holder")
-	var last lastHoldFile
-	last.load(root.Path(service.LastHoldFile("shop")))
-	expectWholeFile(t, last.hold.Load(), last.path)
+	forEachProject(t, func(t *testing.T, release string) {
+		root, _ := releasedShop(t, release, "holder")
+		var last lastHoldFile
+		last.load(root.Path(service.LastHoldFile("shop")))
+		expectWholeFile(t, last.hold.Load(), last.path)
+	})
 }
 
 func TestHoldersProfileOfReleaseOpensWhole(t *testing.T) {
-	root, spec := releasedShop(t, "standby")
-	r := openReference(nil, spec, root.Path(service.ReferenceFile("shop")), root.Path(service.ProvenFile("shop")))
-	expectWholeFile(t, r.theirs, r.path)
+	forEachProject(t, func(t *testing.T, release string) {
+		root, spec := releasedShop(t, release, "standby")
+		r := openReference(nil, spec, root.Path(service.ReferenceFile("shop")), root.Path(service.ProvenFile("shop")))
+		expectWholeFile(t, r.theirs, r.path)
+	})
 }
 
-func TestDefinitionAndPinOfFifthReleaseOpenWhole(t *testing.T) {
-	dir := filepath.Join("testdata", lab.FifthRelease)
+func TestDefinitionAndPinOfLaterReleasesOpenWhole(t *testing.T) {
+	forEachProject(t, expectDefinitionAndPin)
+}
+
+func expectDefinitionAndPin(t *testing.T, release string) {
+	dir := filepath.Join("testdata", release)
 	accepted, err := service.ReadAccepted(dir + "/service.json")
 	if err != nil {
 		t.Fatal(err)

@@ -39,7 +39,7 @@ type listing struct {
 // The program of the release has written the copies, and has exported their saved states: scripts/make-fixtures.sh.
 func TestCopiesOfReleaseOpenWhole(t *testing.T) {
 	testenv.Root(t) // for the owners of the files
-	for _, release := range []string{lab.FourthRelease, lab.FifthRelease} {
+	for _, release := range []string{lab.FourthRelease, lab.FifthRelease, lab.SixthRelease} {
 		t.Run(release, func(t *testing.T) { openCopiesOf(t, release) })
 	}
 }
