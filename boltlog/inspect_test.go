@@ -190,8 +190,12 @@ func TestInspectBesideASaver(t *testing.T) {
 	defer l.Close()
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
+	// Each look permits enough saves to wrap the ring twice. Where a flush costs nothing, a saver without a
+	// bound outruns the looks and fills the log.
+	permits := make(chan struct{}, 128)
 	go func() {
 		for i := raft.Index(1); ctx.Err() == nil; i++ {
+			<-permits
 			if err := l.Save(raft.Save{State: raft.HardState{Term: 1}, Entries: commands(1, i, i)}); err != nil {
 				done <- err
 				return
@@ -201,6 +205,9 @@ func TestInspectBesideASaver(t *testing.T) {
 	}()
 	last, whole := 0, 0
 	for range 20 {
+		for range cap(permits) - len(permits) {
+			permits <- struct{}{}
+		}
 		in, err := Inspect(context.Background(), dir)
 		if errors.Is(err, ErrBusy) {
 			continue
@@ -219,6 +226,7 @@ func TestInspectBesideASaver(t *testing.T) {
 		}
 	}
 	stop()
+	close(permits)
 	if err := <-done; err != nil || whole == 0 {
 		t.Errorf("%v; %d whole looks", err, whole)
 	}
