@@ -107,7 +107,11 @@ func (h *holder) misremember(name string) {
 }
 
 func damagedHolder(t *testing.T, certain bool) *holder {
-	h := newHolder(t, t.TempDir())
+	return damagedHolderIn(t, t.TempDir(), certain)
+}
+
+func damagedHolderIn(t *testing.T, dir string, certain bool) *holder {
+	h := newHolder(t, dir)
 	h.write("f", 1, 'b')
 	h.Expect(h.baseline("f"), certain)
 	return h
@@ -180,7 +184,7 @@ func TestDamageOutlastsOtherChanges(t *testing.T) {
 		{": <>d/f", "d/f", false},
 	} {
 		t.Run(c.command, func(t *testing.T) {
-			h := newHolder(t, t.TempDir())
+			h := newHolder(t, testenv.DiskDir(t)) // elsewhere, the close of a writable file counts as a write
 			check(t, os.Mkdir(h.path("d"), 0o755))
 			h.write("d/f", 1, 'b')
 			h.capture()
@@ -314,8 +318,9 @@ func TestSenderFindsDamage(t *testing.T) {
 }
 
 // A file that keeps its stored hashes is checked later, and its damage is held all the same.
+// Only a disk shows that a writable mapping has not been written to.
 func TestDamageOfASkippedFile(t *testing.T) {
-	h := damagedHolder(t, true)
+	h := damagedHolderIn(t, testenv.DiskDir(t), true)
 	h.Allowance = 0
 	h.expect("f", 1, hashOf('g'))
 	defer unix.Munmap(h.mapFile(h.open("f", os.O_RDWR))) // without a write

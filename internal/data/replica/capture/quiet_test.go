@@ -85,9 +85,9 @@ func TestQuietFoldersNeedNoListOfOpenFiles(t *testing.T) {
 }
 
 func TestFileThatIsMappedInQuietFolders(t *testing.T) {
-	for name, dir := range map[string]string{"disk": t.TempDir(), "tmpfs": inMemory(t)} {
+	for name, dir := range map[string]func(testing.TB) string{"disk": testenv.DiskDir, "tmpfs": inMemory} {
 		t.Run(name, func(t *testing.T) {
-			h := newQuietHolder(t, dir)
+			h := newQuietHolder(t, dir(t))
 			h.mapAndExpect("d/f")
 		})
 	}

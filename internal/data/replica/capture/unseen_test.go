@@ -11,7 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
 
-func inMemory(t *testing.T) string {
+func inMemory(t testing.TB) string {
 	dir, err := os.MkdirTemp("/dev/shm", "capture")
 	check(t, err)
 	t.Cleanup(func() { check(t, os.RemoveAll(dir)) })
