@@ -165,7 +165,7 @@ func TestAccessForUnchangedPrograms(t *testing.T) {
 	}
 
 	pump := a.grant("pump", "--read house/ --write house/pump --lock pump --lock job --propose --object counter --object notes")
-	for _, module := range []string{lab.ReleaseModule(t, release), lab.ReleaseModule(t, lab.FifthRelease), "../python"} {
+	for _, module := range []string{lab.ReleaseModule(t, release), lab.ReleaseModule(t, lab.FifthRelease), lab.ReleaseModule(t, lab.SixthRelease), "../python"} {
 		python := exec.CommandContext(t.Context(), "python3", "-B", "-c", programUnderGrant)
 		python.Env = append([]string{"PYTHONPATH=" + module}, pump.env...)
 		if out, err := python.CombinedOutput(); err != nil || !strings.Contains(string(out), "--read alarm/code") {
@@ -191,7 +191,7 @@ func TestAccessForUnchangedPrograms(t *testing.T) {
 	pump.fails(strings.Fields("once --until-healthy job -- true"), 1, "main socket")
 	pump.fails(strings.Fields("service status"), 1, "main socket")
 	pump.fails(strings.Fields("service status wiki"), 1, "main socket")
-	for _, binary := range []string{"", lab.ReleaseBinary(t, release), lab.ReleaseBinary(t, lab.FifthRelease)} {
+	for _, binary := range []string{"", lab.ReleaseBinary(t, release), lab.ReleaseBinary(t, lab.FifthRelease), lab.ReleaseBinary(t, lab.SixthRelease)} {
 		pump.release = binary
 		pump.answersWith("lock pump -- printenv EDGERAFT_LOCK", "pump")
 		pump.fails(strings.Fields("lock boiler -- true"), 1, "access add pump --lock boiler")
@@ -260,7 +260,7 @@ func TestAccessChangeRenewsMirrors(t *testing.T) {
 	a.must("put", "garden/pond", "full")
 	gardener := a.grant("gardener", "--read garden/bed")
 	mirrors := []*lab.Process{gardener.run("watch", "--current", "garden/")}
-	for _, module := range []string{lab.ReleaseModule(t, "96b4109"), lab.ReleaseModule(t, lab.FifthRelease), "../python"} {
+	for _, module := range []string{lab.ReleaseModule(t, "96b4109"), lab.ReleaseModule(t, lab.FifthRelease), lab.ReleaseModule(t, lab.SixthRelease), "../python"} {
 		env := append([]string{"PYTHONPATH=" + module}, gardener.env...)
 		mirrors = append(mirrors, lab.Start(t, lab.Command{Name: module, Args: []string{"python3", "-Bc", mirrorUnderGrant}, Env: env}))
 	}

@@ -32,7 +32,7 @@ func (a *agent) currentStatus() api.Status {
 
 func TestCopiesOfAnImageFormACluster(t *testing.T) {
 	t.Parallel()
-	for name, release := range map[string]string{"this release": "", "0.5": lab.ReleaseBinary(t, lab.FifthRelease)} {
+	for name, release := range map[string]string{"this release": "", "0.5": lab.ReleaseBinary(t, lab.FifthRelease), "0.6": lab.ReleaseBinary(t, lab.SixthRelease)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			net := lab.New(t, 4)

@@ -78,7 +78,7 @@ func TestPythonOutcomes(t *testing.T) {
 		"PYTHONPATH=../python:../python/tests",
 		envBinary + "=" + program[len(program)-1],
 		"EDGERAFT_TEST_OLDER=" + lab.ReleaseBinary(t, lab.FourthRelease),
-		"EDGERAFT_TEST_MODULES=" + lab.ReleaseModule(t, lab.FourthRelease) + " " + lab.ReleaseModule(t, lab.FifthRelease),
+		"EDGERAFT_TEST_MODULES=" + lab.ReleaseModule(t, lab.FourthRelease) + " " + lab.ReleaseModule(t, lab.FifthRelease) + " " + lab.ReleaseModule(t, lab.SixthRelease),
 	}
 	tests := lab.New(t, 1).Start(1, lab.Command{Name: "Python", Env: env,
 		Args: []string{"python3", "-B", "-m", "unittest", "test_ledger", "test_simulation", "test_earlier"}})
@@ -91,7 +91,7 @@ func TestPythonOutcomes(t *testing.T) {
 func TestPythonModuleOfARelease(t *testing.T) {
 	t.Parallel()
 	needPython(t)
-	for revision, afterTuple := range map[string]string{lab.FourthRelease: "wrong_version", lab.FifthRelease: "ann has 1400"} {
+	for revision, afterTuple := range map[string]string{lab.FourthRelease: "wrong_version", lab.FifthRelease: "ann has 1400", lab.SixthRelease: "ann has 1400"} {
 		t.Run(revision, func(t *testing.T) {
 			t.Parallel()
 			pythonModuleOfRelease(t, revision, afterTuple)

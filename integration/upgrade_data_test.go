@@ -16,7 +16,7 @@ import (
 // Each release is the holder of the other in turn. In the end, what the earlier one has saved is restored.
 func TestUpgradeOfData(t *testing.T) {
 	t.Parallel()
-	for _, revision := range []string{lab.ThirdRelease, lab.FourthRelease, lab.FifthRelease} {
+	for _, revision := range []string{lab.ThirdRelease, lab.FourthRelease, lab.FifthRelease, lab.SixthRelease} {
 		t.Run(revision, func(t *testing.T) {
 			t.Parallel()
 			upgradeOfData(t, revision)

@@ -45,7 +45,7 @@ func (a *agent) upgrade() {
 // with an old and with a new leader, and afterwards moves to a new wrapper.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	for _, revision := range []string{lab.PreviousRelease, lab.ThirdRelease, lab.FourthRelease, lab.FifthRelease} {
+	for _, revision := range []string{lab.PreviousRelease, lab.ThirdRelease, lab.FourthRelease, lab.FifthRelease, lab.SixthRelease} {
 		t.Run(revision, func(t *testing.T) {
 			t.Parallel()
 			rollingUpgrade(t, revision)
@@ -146,11 +146,11 @@ func TestFlagsOfReleases(t *testing.T) {
 	flagLine := regexp.MustCompile(`(?m)^  (--[a-z-]+)`)
 	now := newAgent(t, nil, 1)
 	tried := map[string]bool{} // most flags are in several releases
-	for _, revision := range []string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease, lab.FourthRelease, lab.FifthRelease} {
+	for _, revision := range []string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease, lab.FourthRelease, lab.FifthRelease, lab.SixthRelease} {
 		then := newAgent(t, nil, 2)
 		then.release = lab.ReleaseBinary(t, revision)
 		allCommands := []string{"help"}
-		if revision == lab.FourthRelease || revision == lab.FifthRelease {
+		if !slices.Contains([]string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease}, revision) {
 			allCommands = []string{"help", "all"}
 		}
 		flags := 0
@@ -241,12 +241,16 @@ func TestLastReleaseReadsThePackagedConfiguration(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := newAgent(t, lab.New(t, 1), 1)
-	a.release = lab.ReleaseBinary(t, lab.ThirdRelease)
-	if err := os.WriteFile(a.path("edgeraft.toml"), packaged, 0o600); err != nil {
-		t.Fatal(err)
+	for _, revision := range []string{lab.ThirdRelease, lab.SixthRelease} {
+		t.Run(revision, func(t *testing.T) {
+			a := newAgent(t, lab.New(t, 1), 1)
+			a.release = lab.ReleaseBinary(t, revision)
+			if err := os.WriteFile(a.path("edgeraft.toml"), packaged, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			a.env = append(a.env, "EDGERAFT_DATA_DIR="+a.path("data"))
+			a.start()
+			a.must("init")
+		})
 	}
-	a.env = append(a.env, "EDGERAFT_DATA_DIR="+a.path("data"))
-	a.start()
-	a.must("init")
 }

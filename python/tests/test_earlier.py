@@ -1,4 +1,4 @@
-"""Beside the modules of releases 0.4 and 0.5, which EDGERAFT_TEST_MODULES names, and on the data that they have left."""
+"""Beside the modules of releases 0.4 to 0.6, which EDGERAFT_TEST_MODULES names, and on the data that they have left."""
 import os
 import re
 import subprocess
@@ -37,7 +37,7 @@ print("ready", flush=True)
 for line in sys.stdin:
     print(eval(line), flush=True)
 '''
-FOURTH, FIFTH = os.environ["EDGERAFT_TEST_MODULES"].split()
+FOURTH, FIFTH, SIXTH = os.environ["EDGERAFT_TEST_MODULES"].split()
 PRESENT = str(Path(edgeraft.__file__).resolve().parent.parent)
 LARGE = 100_000
 
@@ -99,7 +99,7 @@ class TestEarlierModules(BlankAgentTest):
     def test_all_work_side_by_side(self):
         self.boot()
         for padding in 0, LARGE, 3 * LARGE:
-            self.work_side_by_side([PRESENT, FIFTH, FOURTH], padding)
+            self.work_side_by_side([PRESENT, SIXTH, FIFTH, FOURTH], padding)
 
     def test_beside_an_agent_of_the_fourth_release(self):
         self.boot("EDGERAFT_TEST_OLDER")
@@ -167,7 +167,7 @@ class TestEarlierModules(BlankAgentTest):
 
     def test_a_checkpoint_over_the_call_of_a_killed_program_is_a_finding(self):
         self.boot()
-        for module, padding in (FOURTH, 0), (FIFTH, 0), (FIFTH, LARGE), (FIFTH, 3 * LARGE), (PRESENT, 0), (PRESENT, LARGE):
+        for module, padding in (FOURTH, 0), (FIFTH, 0), (FIFTH, LARGE), (FIFTH, 3 * LARGE), (SIXTH, 0), (SIXTH, LARGE), (PRESENT, 0), (PRESENT, LARGE):
             present = Program(self, PRESENT, padding)
             present("till.book(5)")
             present.kill()
@@ -177,7 +177,7 @@ class TestEarlierModules(BlankAgentTest):
                 standby("till.book(1)" if module == FOURTH else "till.sums")  # that one ignores the request
             standby.kill()
             changed = Program(self, PRESENT, padding, fee=1)
-            self.assertEqual((changed("till.sums[0]"), bool(self.unsure())), (5, False) if module == PRESENT else (4, True))
+            self.assertEqual((changed("till.sums[0]"), bool(self.unsure())), (5, False) if module in (SIXTH, PRESENT) else (4, True))
             if module == FIFTH:
                 self.assertIn("no newer program has compared", self.unsure())
             changed.kill()
