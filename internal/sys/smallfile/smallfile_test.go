@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	_ "github.com/edgeraft/edgeraft/internal/test/testenv" // sets the umask
 )
 
 func TestReplace(t *testing.T) {

@@ -75,13 +75,18 @@ func makeDirIn(parent string) (dir string, ok bool) {
 	if parent == "" {
 		return "", false
 	}
-	parent, err := filepath.Abs(parent)
+	parent, err := realPath(parent)
 	if err != nil {
-		return "", false
-	}
-	if parent, err = filepath.EvalSymlinks(parent); err != nil {
 		return "", false
 	}
 	dir, err = os.MkdirTemp(parent, ".edgeraft-") // go ignores a folder that begins with a dot
 	return dir, err == nil
+}
+
+func realPath(path string) (string, error) {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return "", err
+	}
+	return filepath.EvalSymlinks(path)
 }
