@@ -41,12 +41,13 @@ func archiveAgent(t *testing.T, whole []byte, upTo int) *fakeAgent {
 // asProgram is a command line in a process of its own.
 func asProgram(t *testing.T, a *fakeAgent, args ...string) *exec.Cmd {
 	cmd := exec.Command(os.Args[0], args...)
-	cmd.Env = []string{envAsProgram + "=1", "HOME=" + t.TempDir(), "EDGERAFT_CONFIG=" + os.DevNull, "EDGERAFT_SOCKET=" + a.socket, "GORACE=atexit_sleep_ms=0"}
+	cmd.Env = []string{envAsProgram + "=1", "HOME=" + testenv.ShortDir(t), "EDGERAFT_CONFIG=" + os.DevNull, "EDGERAFT_SOCKET=" + a.socket, "GORACE=atexit_sleep_ms=0"}
 	return cmd
 }
 
 func mountDisk(t *testing.T, r powercut.Recording) (*powercut.Disk, string) {
 	t.Helper()
+	testenv.FUSE(t)
 	dir := t.TempDir()
 	d, err := powercut.Mount(dir, r)
 	if err == nil {
@@ -246,7 +247,7 @@ func TestABackupThatNobodyReads(t *testing.T) {
 // TestJoinAsNewAgain: given again, after it was interrupted or done, the command
 // completes.
 func TestJoinAsNewAgain(t *testing.T) {
-	home := t.TempDir()
+	home := testenv.ShortDir(t)
 	env := []string{"EDGERAFT_DATA_DIR=" + home, "EDGERAFT_KEY_FILE=" + filepath.Join(home, "key"), "EDGERAFT_SOCKET=" + filepath.Join(home, "none")}
 	again := func(code int, says string, args ...string) {
 		t.Helper()

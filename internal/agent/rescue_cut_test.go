@@ -149,6 +149,7 @@ type cutter struct {
 
 func mountAt(t *testing.T, r powercut.Recording) (*powercut.Disk, string) {
 	t.Helper()
+	testenv.FUSE(t)
 	dir := shmDir(t)
 	d, err := powercut.Mount(dir, r)
 	if err == nil {

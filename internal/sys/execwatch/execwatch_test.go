@@ -40,6 +40,7 @@ func run(t *testing.T, cmd *exec.Cmd) {
 }
 
 func TestWatcherReportsStarts(t *testing.T) {
+	testenv.Root(t)
 	w, err := Open()
 	if err != nil {
 		testenv.Skip(t, "needs root: %v", err)

@@ -58,6 +58,7 @@ func removeAbandoned() error {
 // mount skips the test with a message if FUSE is missing.
 func mount(t testing.TB, r powercut.Recording) (*powercut.Disk, string) {
 	t.Helper()
+	testenv.FUSE(t)
 	dir := scratch(t)
 	d, err := powercut.Mount(dir, r)
 	if err == nil {

@@ -65,6 +65,15 @@ func Command(t testing.TB, command, pkg string) {
 	}
 }
 
+// FUSE skips the test if this user may not open /dev/fuse. It also skips under -short, which needs nothing but Go.
+func FUSE(t testing.TB) {
+	t.Helper()
+	Slow(t)
+	if err := unix.Access("/dev/fuse", unix.R_OK|unix.W_OK); err != nil {
+		Skip(t, "it needs /dev/fuse: %v", err)
+	}
+}
+
 // defaultTimeout is the time after which go test ends the tests of a package.
 const defaultTimeout = 10 * time.Minute
 

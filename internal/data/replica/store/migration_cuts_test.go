@@ -11,6 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 	"github.com/edgeraft/edgeraft/internal/test/powercut"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 var migrationCuts = flag.Int("migration-cuts", 24, "power cuts for each scene of TestMigrationSurvivesPowerCuts; 0 cuts at every write")
@@ -38,6 +39,7 @@ func TestCleaningSurvivesPowerCuts(t *testing.T) {
 }
 
 func cutScene(t *testing.T, name string, prepare func(*scene)) {
+	testenv.Root(t)
 	recorded := filepath.Join(t.TempDir(), "disk")
 	disk := lab.Disk(t, recorded)
 	card := lab.NewCard(t, recorded, 48)

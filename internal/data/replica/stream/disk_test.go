@@ -15,6 +15,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 	"github.com/edgeraft/edgeraft/internal/test/powercut"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 var cutEvery = flag.Int("cut-every", 25, "TestPowerCuts cuts the power at one in so many writes, and after each confirmation")
@@ -22,6 +23,7 @@ var cutEvery = flag.Int("cut-every", 25, "TestPowerCuts cuts the power at one in
 // The standby runs on ext4, whose writes to its device are recorded. Each state that a power cut could
 // leave is mounted, and must have the last confirmed version or the next one.
 func TestPowerCuts(t *testing.T) {
+	testenv.Root(t)
 	t.Parallel()
 	recorded := filepath.Join(t.TempDir(), "disk")
 	disk := lab.Disk(t, recorded)
