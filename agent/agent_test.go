@@ -102,7 +102,7 @@ func TestKnownMembers(t *testing.T) {
 	var devices []*device
 	for i := range at {
 		devices = append(devices, start(t, agent.Config{
-			Dir: filepath.Join(t.TempDir(), "d"), Key: key, Devices: 3, Peers: at, Settings: map[string]string{"udp.listen": at[i]},
+			Dir: filepath.Join(testenv.ShortDir(t), "d"), Key: key, Devices: 3, Peers: at, Settings: map[string]string{"udp.listen": at[i]},
 		}))
 	}
 	devices[0].propose(t, "one", "1")
@@ -119,7 +119,7 @@ func alone(t *testing.T, dir string) *device {
 // TestRestart: the state comes back from the log, and from a snapshot and the log.
 func TestRestart(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir := testenv.ShortDir(t)
 	d := alone(t, dir)
 	d.propose(t, "one", "1")
 	d.stop()
@@ -143,7 +143,7 @@ func TestRestart(t *testing.T) {
 func TestBackup(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	d := alone(t, t.TempDir())
+	d := alone(t, testenv.ShortDir(t))
 	d.propose(t, "one", "1")
 	c := d.Client()
 	defer c.Close()
@@ -178,7 +178,7 @@ func TestStartOver(t *testing.T) {
 	var devices []*device
 	for i := range at {
 		devices = append(devices, start(t, agent.Config{
-			Dir: t.TempDir(), Devices: 1, Peers: at, Settings: map[string]string{"udp.listen": at[i]},
+			Dir: testenv.ShortDir(t), Devices: 1, Peers: at, Settings: map[string]string{"udp.listen": at[i]},
 		}))
 	}
 	devices[0].propose(t, "one", "1")
@@ -223,7 +223,7 @@ func TestConfig(t *testing.T) {
 // TestProposals: a repeated command takes effect once, and a proposal tells its index.
 func TestProposals(t *testing.T) {
 	t.Parallel()
-	d := alone(t, t.TempDir())
+	d := alone(t, testenv.ShortDir(t))
 	for range 2 {
 		if r, err := d.ProposeOnce(t.Context(), "a key", []byte("one")); err != nil || string(r.Data) != "1" {
 			t.Fatalf("%q, %v", r.Data, err)
@@ -249,7 +249,7 @@ func TestRun(t *testing.T) {
 		counts[string(e.Data)]++
 		return fmt.Append(nil, counts[string(e.Data)])
 	})
-	config := agent.Config{App: app, Dir: t.TempDir(), Devices: 1, Settings: map[string]string{"udp.listen": "127.0.0.1:0", "discovery": "off"}, Log: io.Discard}
+	config := agent.Config{App: app, Dir: testenv.ShortDir(t), Devices: 1, Settings: map[string]string{"udp.listen": "127.0.0.1:0", "discovery": "off"}, Log: io.Discard}
 	failure := errors.New("no input")
 	for _, want := range []string{"1", "2"} { // the second agent has the state of the first one
 		err := agent.Run(t.Context(), config, func(ctx context.Context, a *agent.Agent) error {
@@ -292,7 +292,7 @@ func TestJSON(t *testing.T) {
 // TestOpenPage: a program opens the web page.
 func TestOpenPage(t *testing.T) {
 	t.Parallel()
-	d := alone(t, t.TempDir())
+	d := alone(t, testenv.ShortDir(t))
 	page, err := d.OpenPage(t.Context(), testenv.Port(t))
 	if err != nil {
 		t.Fatal(err)

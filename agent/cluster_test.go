@@ -19,6 +19,7 @@ import (
 	internal "github.com/edgeraft/edgeraft/internal/agent"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/grants"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -46,7 +47,7 @@ func newHeavySite(t *testing.T, n, founders int) *site {
 	s := &site{t: t, ctx: ctx}
 	key, at := agent.NewKey(), addresses(t, n)
 	for i := range n {
-		c := agent.Config{Dir: t.TempDir(), Key: key, Peers: at, Log: t.Output(), Settings: map[string]string{
+		c := agent.Config{Dir: testenv.ShortDir(t), Key: key, Peers: at, Log: t.Output(), Settings: map[string]string{
 			"udp.listen": at[i], "name": string(rune('a' + i)), "volatile_storage": "allow",
 		}}
 		if i < founders {

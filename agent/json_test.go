@@ -14,6 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/client/replicated"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -29,7 +30,7 @@ func wantError(t *testing.T, err error, parts ...string) {
 func TestStateOfWhichNothingIsStoredIsRefused(t *testing.T) {
 	t.Parallel()
 	app := agent.Versions(agent.JSON(&struct{ total int }{}, nil), nil)
-	_, err := agent.New(agent.Config{App: app, Dir: t.TempDir()})
+	_, err := agent.New(agent.Config{App: app, Dir: testenv.ShortDir(t)})
 	wantError(t, err, "state.total", "export")
 	_, err = replicated.Open(t.Context(), client.New("none"), "sum", app, replicated.Options{})
 	wantError(t, err, "state.total", "export")

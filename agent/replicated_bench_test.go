@@ -10,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/agent"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/client/replicated"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -20,7 +21,7 @@ func socketOfThree(b *testing.B) *client.Client {
 	var last *agent.Agent
 	for i := range at {
 		settings := map[string]string{"udp.listen": at[i], "name": string(rune('a' + i)), "volatile_storage": "allow"}
-		a, err := agent.New(agent.Config{App: bank(0), Dir: b.TempDir(), Key: key, Devices: 3, Peers: at, Settings: settings, Log: io.Discard})
+		a, err := agent.New(agent.Config{App: bank(0), Dir: testenv.ShortDir(b), Key: key, Devices: 3, Peers: at, Settings: settings, Log: io.Discard})
 		if err != nil {
 			b.Fatal(err)
 		}

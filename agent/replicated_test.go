@@ -13,6 +13,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/client/replicated"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -20,7 +21,7 @@ import (
 func socketOfOne(t *testing.T) *client.Client {
 	t.Helper()
 	settings := map[string]string{"udp.listen": "127.0.0.1:0", "discovery": "off"}
-	return start(t, agent.Config{Dir: t.TempDir(), Devices: 1, Settings: settings}).Client()
+	return start(t, agent.Config{Dir: testenv.ShortDir(t), Devices: 1, Settings: settings}).Client()
 }
 
 func openNotes(t *testing.T, c *client.Client, app replicated.App) *replicated.Object {

@@ -128,7 +128,7 @@ func TestListenAtOnce(t *testing.T) {
 // The database locks its directory while the agent runs. Another user may also lock any readable
 // directory. Neither lock may block Listen.
 func TestListenInALockedDirectory(t *testing.T) {
-	dir := t.TempDir()
+	dir := testenv.ShortDir(t)
 	f, err := os.Open(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -151,10 +151,7 @@ func TestListenRefusesALongPath(t *testing.T) {
 		length int
 		ok     bool
 	}{{maxSocketPath, true}, {maxSocketPath + 1, false}} {
-		dir := t.TempDir()
-		if len(dir)+2 > c.length {
-			testenv.Skip(t, "the directory for tests has a long name")
-		}
+		dir := testenv.ShortDir(t)
 		path := filepath.Join(dir, strings.Repeat("s", c.length-len(dir)-1))
 		l, err := Listen(path, "")
 		if (err == nil) != c.ok || err != nil && !strings.Contains(err.Error(), "107") {

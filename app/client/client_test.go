@@ -44,7 +44,7 @@ func agent(t *testing.T, handler http.HandlerFunc) *Client {
 }
 
 func TestUnreachable(t *testing.T) {
-	dir := t.TempDir()
+	dir := testenv.ShortDir(t)
 	stale := filepath.Join(dir, "stale")
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: stale, Net: "unix"})
 	if err != nil {

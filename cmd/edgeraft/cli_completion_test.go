@@ -22,7 +22,7 @@ func script(t *testing.T, shell string) string {
 	if code := run(context.Background(), []string{"completion", shell}, nil, &out, &errs, nil); code != exitDone {
 		t.Fatalf("exit code %d: %s", code, errs.String())
 	}
-	file := filepath.Join(t.TempDir(), "_edgeraft")
+	file := filepath.Join(testenv.ShortDir(t), "_edgeraft")
 	if err := os.WriteFile(file, out.Bytes(), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/edgeraft/edgeraft/internal/monitor/doctor"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // The output fits the terminal, except commands, which are to be copied.
@@ -49,7 +50,7 @@ func TestDoctorInterrupted(t *testing.T) {
 	})
 	defer close(asked)
 	var stdout, stderr bytes.Buffer
-	env := []string{"EDGERAFT_SOCKET=" + agent.socket, "EDGERAFT_DATA_DIR=" + t.TempDir(), "HOME=" + t.TempDir(), "EDGERAFT_CONFIG=" + os.DevNull}
+	env := []string{"EDGERAFT_SOCKET=" + agent.socket, "EDGERAFT_DATA_DIR=" + t.TempDir(), "HOME=" + testenv.ShortDir(t), "EDGERAFT_CONFIG=" + os.DevNull}
 	code := run(ctx, []string{"doctor"}, strings.NewReader(""), &stdout, &stderr, env)
 	if code != exitNo || stdout.Len() > 0 || !strings.Contains(stderr.String(), "interrupted") {
 		t.Errorf("exit code %d, output %q, errors %q", code, &stdout, &stderr)

@@ -59,7 +59,7 @@ func TestEventsGoOn(t *testing.T) {
 		stop()
 	}
 	var out bytes.Buffer
-	if code := run(t.Context(), []string{"events", "--socket", t.TempDir() + "/none"}, nil, &out, &out, nil); code != exitUnreachable {
+	if code := run(t.Context(), []string{"events", "--socket", testenv.ShortDir(t) + "/none"}, nil, &out, &out, nil); code != exitUnreachable {
 		t.Errorf("without an agent: exit code %d", code)
 	}
 }

@@ -5,11 +5,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // The agent's database and key must never be copied to other devices, whichever option names them.
 func TestFoldersOfTheAgentAreRefused(t *testing.T) {
-	card := t.TempDir()
+	card := testenv.ShortDir(t)
 	dataDir := filepath.Join(card, "agent")
 	link := filepath.Join(t.TempDir(), "link")
 	if err := os.Mkdir(dataDir, 0o700); err != nil {

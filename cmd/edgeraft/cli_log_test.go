@@ -11,13 +11,14 @@ import (
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/boltlog"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 // storedLog makes a data directory with a log of every kind of entry.
 func storedLog(t *testing.T) string {
 	t.Helper()
-	dir := t.TempDir()
+	dir := testenv.ShortDir(t)
 	db, opened, err := boltlog.Open(dir, boltlog.Options{ClusterName: "home"})
 	if err != nil {
 		t.Fatal(err)
@@ -123,7 +124,7 @@ func TestLogOfDamagedFiles(t *testing.T) {
 	path := func(dir string) string { return filepath.Join(dir, "log.db") }
 	spoil := func(change func([]byte) []byte) string {
 		t.Helper()
-		dir := t.TempDir()
+		dir := testenv.ShortDir(t)
 		for _, name := range []string{"log.db", "identity"} {
 			b, err := os.ReadFile(filepath.Join(sound, name))
 			if err != nil {
@@ -146,7 +147,7 @@ func TestLogOfDamagedFiles(t *testing.T) {
 			"device.id", "damaged", `{"device":`, `"sound":false,"error":"`},
 		"a file cut off": {spoil(func(b []byte) []byte { return b[:8000] }), "", "damaged", "", `"sound":false,"error":"`},
 		"noise":          {spoil(func(b []byte) []byte { return bytes.Repeat([]byte("x"), 100000) }), "", "damaged", "", `"sound":false,"error":"`},
-		"nothing":        {filepath.Join(t.TempDir(), "none"), "", "no agent ever ran with this data_dir", "", `"sound":false,"error":"`},
+		"nothing":        {filepath.Join(testenv.ShortDir(t), "none"), "", "no agent ever ran with this data_dir", "", `"sound":false,"error":"`},
 	} {
 		before, _ := os.ReadFile(path(c.dir))
 		verify := runLine(t, "", "log", "verify", "--data-dir", c.dir)

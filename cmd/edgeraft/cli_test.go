@@ -344,7 +344,7 @@ func TestTimeoutAndInterrupt(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	var stderr bytes.Buffer
-	code := run(ctx, []string{"get", "k", "--socket", agent.socket}, nil, io.Discard, &stderr, []string{"HOME=" + t.TempDir()})
+	code := run(ctx, []string{"get", "k", "--socket", agent.socket}, nil, io.Discard, &stderr, []string{"HOME=" + testenv.ShortDir(t)})
 	if code != 1 || !strings.Contains(stderr.String(), "interrupted") {
 		t.Errorf("interrupt: %d %s", code, stderr.String())
 	}
@@ -363,7 +363,7 @@ func TestFailedOutputIsNoSuccess(t *testing.T) {
 			args = append(args, "--socket", agent.socket)
 		}
 		var stderr bytes.Buffer
-		code := run(context.Background(), args, nil, brokenWriter{}, &stderr, []string{"HOME=" + t.TempDir()})
+		code := run(context.Background(), args, nil, brokenWriter{}, &stderr, []string{"HOME=" + testenv.ShortDir(t)})
 		if code != 1 || !strings.Contains(stderr.String(), "no space left") {
 			t.Errorf("%s: exit code %d, stderr %q", line, code, stderr.String())
 		}

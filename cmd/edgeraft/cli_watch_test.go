@@ -165,7 +165,7 @@ func TestWatchResumes(t *testing.T) {
 			agent := serveFake(t, "", handler.ServeHTTP)
 			var stdout, stderr bytes.Buffer
 			args := append([]string{"watch", "--socket", agent.socket}, strings.Fields(tt.args)...)
-			code := run(ctx, args, nil, &stdout, &stderr, []string{"HOME=" + t.TempDir()})
+			code := run(ctx, args, nil, &stdout, &stderr, []string{"HOME=" + testenv.ShortDir(t)})
 			if code != 0 || stdout.String() != tt.want {
 				t.Errorf("exit code %d, printed:\n%swant:\n%s(%s)", code, stdout.String(), tt.want, stderr.String())
 			}
@@ -194,7 +194,7 @@ func TestWatchOverARestart(t *testing.T) {
 	stderr := &noticeWriter{wanted: "can't be reached", then: func() {
 		serveFake(t, socket, (&watchAgent{applied: "1", cluster: "c", streams: []string{event(2, "b", false)}, ended: cancel}).ServeHTTP)
 	}}
-	code := run(ctx, []string{"watch", "--socket", socket, "--json"}, nil, stdout, stderr, []string{"HOME=" + t.TempDir()})
+	code := run(ctx, []string{"watch", "--socket", socket, "--json"}, nil, stdout, stderr, []string{"HOME=" + testenv.ShortDir(t)})
 	if want := strings.ReplaceAll(event(1, "a", false)+event(2, "b", false), `,"more":false`, ""); code != 0 || stdout.String() != want {
 		t.Errorf("exit code %d, printed:\n%swant:\n%s(%s)", code, stdout.String(), want, stderr.String())
 	}
@@ -299,7 +299,7 @@ func TestWatchRefusesAnIndexOfAnotherCluster(t *testing.T) {
 		handler := &watchAgent{applied: "40", cluster: "c", streams: []string{event(5, "a", false)}, ended: cancel}
 		agent := serveFake(t, "", handler.ServeHTTP)
 		var out bytes.Buffer
-		code := run(ctx, append([]string{"watch", "--socket", agent.socket}, strings.Fields(args)...), nil, &out, &out, []string{"HOME=" + t.TempDir()})
+		code := run(ctx, append([]string{"watch", "--socket", agent.socket}, strings.Fields(args)...), nil, &out, &out, []string{"HOME=" + testenv.ShortDir(t)})
 		if printed := strings.Contains(out.String(), "5  put"); !strings.Contains(out.String(), want) || printed != (code == 0) {
 			t.Errorf("%s: exit code %d, printed:\n%s", args, code, out.String())
 		}

@@ -18,7 +18,7 @@ import (
 // stuckAgent returns an agent whose socket answers, and whose device never starts.
 func stuckAgent(t *testing.T, invited bool) *agent {
 	t.Helper()
-	cfg, err := config.ForProgram(t.TempDir(), nil)
+	cfg, err := config.ForProgram(testenv.ShortDir(t), nil)
 	if err == nil && invited {
 		err = storeKey(cfg, seal.NewKey())
 	}

@@ -73,7 +73,7 @@ func TestFeed(t *testing.T) {
 
 // TestNotify: messages of the agent reach the socket that the environment names.
 func TestNotify(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "notify")
+	path := filepath.Join(testenv.ShortDir(t), "notify")
 	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
 	if err != nil {
 		t.Fatal(err)

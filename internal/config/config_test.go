@@ -7,12 +7,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // userHost describes an ordinary user's machine without any settings.
 func userHost(t *testing.T, env ...string) Host {
 	t.Helper()
-	return Host{Name: "pi-kitchen", Env: envMap(append([]string{"HOME=" + t.TempDir()}, env...))}
+	return Host{Name: "pi-kitchen", Env: envMap(append([]string{"HOME=" + testenv.ShortDir(t)}, env...))}
 }
 
 // writeConfig writes a configuration file into a new directory.

@@ -10,12 +10,13 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // planOf runs a script that prints an archive, beside a folder named data. change may alter the Survey of that folder.
 func planOf(t *testing.T, script string, change func(*Survey), folders ...string) (*Plan, error) {
 	t.Helper()
-	dir := t.TempDir()
+	dir := testenv.ShortDir(t)
 	run := func(script string) []byte {
 		cmd := exec.Command("sh", "-ec", "umask 022; "+script)
 		cmd.Dir = dir

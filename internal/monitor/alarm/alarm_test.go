@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // TestAlarmChoice: of three devices the leader raises an alarm. Each device without a leader raises its
@@ -100,7 +101,7 @@ func TestEachCrashLoopIsOneAlarm(t *testing.T) {
 }
 
 func TestRunAlarm(t *testing.T) {
-	dir := t.TempDir()
+	dir := testenv.ShortDir(t)
 	program, out := filepath.Join(dir, "tell"), filepath.Join(dir, "out")
 	script := fmt.Sprintf("#!/bin/sh\necho \"$1: $2 ($EDGERAFT_CODE on $EDGERAFT_DEVICE: $EDGERAFT_NEXT) $EDGERAFT_SERVICE/$EDGERAFT_SERVICES/$EDGERAFT_CAUSE/$EDGERAFT_SUBJECT\" >> %s\n", out)
 	if err := os.WriteFile(program, []byte(script), 0o700); err != nil {

@@ -16,12 +16,13 @@ import (
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/monitor/doctor"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // stoppedDevice returns a device on which no agent has ever run.
 func stoppedDevice(t *testing.T) Device {
 	c := config.Default(config.Host{})
-	c.DataDir = t.TempDir()
+	c.DataDir = testenv.ShortDir(t)
 	c.KeyFile = filepath.Join(c.DataDir, "cluster.key")
 	c.Socket = filepath.Join(c.DataDir, "s")
 	return Device{Config: c, Timeout: time.Minute, ActAsOwner: func() error { return nil }}

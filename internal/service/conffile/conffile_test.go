@@ -19,7 +19,7 @@ func folder(t *testing.T, files map[string]string) string {
 	before := ofDevice
 	ofDevice = []string{"/dev"}
 	t.Cleanup(func() { ofDevice = before })
-	dir := Resolve(t.TempDir())
+	dir := Resolve(testenv.ShortDir(t))
 	for name, text := range files {
 		put(t, filepath.Join(dir, name), text)
 	}
@@ -90,7 +90,7 @@ func TestContent(t *testing.T) {
 	}
 	for path, want := range map[string]profile.Content{
 		dir + "/link": profile.Folder, dir + "/link/file": profile.File, dir + "/link/none": profile.Nothing,
-		t.TempDir(): profile.EmptyFolder, "/dev/null": profile.Special,
+		testenv.ShortDir(t): profile.EmptyFolder, "/dev/null": profile.Special,
 	} {
 		if _, got := Look(path); got != want {
 			t.Errorf("%s is %q, want %q", path, got, want)

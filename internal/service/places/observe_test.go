@@ -19,7 +19,7 @@ const hostMounts = "22 1 8:1 / / rw - ext4 /dev/sda1 rw\n23 22 0:40 / /mnt/nas r
 
 // stage makes a device of entries in the forms FILE, FILE=TEXT, FOLDER/ and LINK>TARGET.
 func stage(t *testing.T, entries []string) (root string) {
-	root = t.TempDir()
+	root = testenv.ShortDir(t)
 	for _, entry := range append([]string{"/proc/self/mountinfo=" + hostMounts, "/proc/7/mountinfo=" + hostMounts}, entries...) {
 		name, text, _ := strings.Cut(entry, "=")
 		name, target, isLink := strings.Cut(name, ">")

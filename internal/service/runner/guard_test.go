@@ -10,12 +10,14 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // startGuarded returns a program with one child, after both run.
 func startGuarded(t *testing.T, o Options) (p *program, pids []int) {
 	t.Helper()
-	ready := filepath.Join(t.TempDir(), "ready")
+	ready := filepath.Join(testenv.ShortDir(t), "ready")
 	if err := unix.Mkfifo(ready, 0o600); err != nil {
 		t.Fatal(err)
 	}

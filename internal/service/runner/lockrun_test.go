@@ -120,7 +120,7 @@ func (a *agent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // run runs a shell script under the lock. $0 is a file in which it may write.
 func (a *agent) run(t *testing.T, ctx context.Context, script string) (code int, written func() string, err error) {
 	t.Helper()
-	file := filepath.Join(t.TempDir(), "written")
+	file := filepath.Join(testenv.ShortDir(t), "written")
 	code, err = Run(ctx, Options{Agent: a.client, Name: "boiler", Command: []string{"sh", "-c", script, file}, Wait: -1, Log: t.Logf})
 	return code, func() string {
 		text, err := os.ReadFile(file)
@@ -212,7 +212,7 @@ func TestOrphansAreReaped(t *testing.T) {
 // At the end of ctx, the program gets SIGTERM. Run returns its exit code.
 func TestEndIsAskedFor(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	ready := filepath.Join(t.TempDir(), "ready")
+	ready := filepath.Join(testenv.ShortDir(t), "ready")
 	if err := unix.Mkfifo(ready, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -241,7 +241,7 @@ func TestRenewalIsRepeated(t *testing.T) {
 
 // The wrapper reports its state to the service manager. The program cannot send such reports.
 func TestServiceManager(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "notify")
+	path := filepath.Join(testenv.ShortDir(t), "notify")
 	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
 	if err != nil {
 		t.Fatal(err)
@@ -268,7 +268,7 @@ func TestServiceManager(t *testing.T) {
 // When the wrapper is killed, the guard ends the program and then frees the lock.
 func TestWrapperIsKilled(t *testing.T) {
 	a := newAgent(t)
-	ready := filepath.Join(t.TempDir(), "ready")
+	ready := filepath.Join(testenv.ShortDir(t), "ready")
 	if err := unix.Mkfifo(ready, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -336,7 +336,7 @@ func TestFilesMoveWithTheLock(t *testing.T) {
 		{nil, "fetch,save fetched changed,<nil>"},
 		{errors.New("no room"), "fetch,save fetched ,<nil>"},
 	} {
-		f := &fakeFiles{file: filepath.Join(t.TempDir(), "data"), err: tt.err}
+		f := &fakeFiles{file: filepath.Join(testenv.ShortDir(t), "data"), err: tt.err}
 		a := newAgent(t)
 		_, err := Run(t.Context(), Options{Agent: a.client, Name: "boiler", Files: f, Log: t.Logf,
 			Command: []string{"sh", "-c", `printf changed >> "$0"`, f.file}})

@@ -21,7 +21,7 @@ import (
 func TestStartIsRepeatedUnderOneLock(t *testing.T) {
 	testenv.Slow(t)
 	a := newAgent(t)
-	f := &fakeFiles{file: filepath.Join(t.TempDir(), "data"), err: errors.New("no room"), once: true}
+	f := &fakeFiles{file: filepath.Join(testenv.ShortDir(t), "data"), err: errors.New("no room"), once: true}
 	ctx, cancel := context.WithCancel(t.Context())
 	ready := makeFifo(t)
 	go func() {
@@ -65,7 +65,7 @@ func TestTurnThatComesTooLateRunsNothing(t *testing.T) {
 
 // A program with root's rights by sudo would continue after the loss of its lock.
 func TestProgramOfAnotherUser(t *testing.T) {
-	sudo := filepath.Join(t.TempDir(), "sudo")
+	sudo := filepath.Join(testenv.ShortDir(t), "sudo")
 	if err := errors.Join(os.WriteFile(sudo, nil, 0o700), os.Chmod(sudo, 0o700|os.ModeSetuid)); err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func TestCtrlC(t *testing.T) {
 
 func makeFifo(t *testing.T) (path string) {
 	t.Helper()
-	path = filepath.Join(t.TempDir(), "ready")
+	path = filepath.Join(testenv.ShortDir(t), "ready")
 	if err := unix.Mkfifo(path, 0o600); err != nil {
 		t.Fatal(err)
 	}

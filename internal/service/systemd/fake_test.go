@@ -13,6 +13,7 @@ import (
 	"github.com/godbus/dbus/v5"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // fakeUnit is a unit of a fakeSystemd.
@@ -132,7 +133,7 @@ func stamp() uint64 {
 }
 
 func unitFile(t *testing.T, text string) string {
-	path := filepath.Join(t.TempDir(), "unit")
+	path := filepath.Join(testenv.ShortDir(t), "unit")
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
