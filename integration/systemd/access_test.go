@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
 
@@ -22,7 +23,8 @@ ExecStart=/bin/sh -c 'edgeraft put house/pump %H && ! edgeraft invite && exec sl
 func TestLimitedSockets(t *testing.T) {
 	t.Parallel()
 	s := NewCustomSite(t, Newest, "96b4109", func(*Machine) {})
-	stoppedParts := s.stopPartsUnderFifthRelease(s.Machines[1])
+	partsOfFifth := s.stopPartsUnder(lab.FifthRelease, s.Machines[1], "shed", "barn")
+	partsOfSixth := s.stopPartsUnder(lab.SixthRelease, s.Machines[2], "hut", "stable")
 	deb := BuildPackage(t, "0.0.1")
 	for _, m := range s.Machines {
 		m.Put(deb, "/root/edgeraft.deb")
@@ -30,7 +32,8 @@ func TestLimitedSockets(t *testing.T) {
 	}
 	s.OnAll("dpkg --install /root/edgeraft.deb && groupadd --gid 4711 pump")
 	clustertest.AwaitMembers(t, settleTime, s.Machines, clustertest.Want{Voters: 3}) // the earlier supervisors are a finding
-	s.step("stopped parts outlast the upgrade", stoppedParts)
+	s.step("stopped parts outlast the upgrade from 0.5", partsOfFifth)
+	s.step("stopped parts outlast the upgrade from 0.6", partsOfSixth)
 	AwaitMembers(t, 3, s.Machines)
 	s.step("the folder decides", s.grantForGroup)
 	s.step("a container", s.grantForContainer)
