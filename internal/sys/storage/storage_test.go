@@ -85,9 +85,9 @@ func TestAFlushedPageIsClean(t *testing.T) {
 }
 
 func TestExFATIsRefused(t *testing.T) {
-	if _, err := exec.LookPath("mount.exfat-fuse"); err != nil {
-		testenv.Skip(t, "install exfat-fuse and exfatprogs")
-	}
+	testenv.Root(t)
+	testenv.Command(t, "mount.exfat-fuse", "exfat-fuse")
+	testenv.Command(t, "mkfs.exfat", "exfatprogs")
 	v := staged(t, `truncate -s 16M image; mkfs.exfat image; loop=$(losetup -f --show image); mount.exfat-fuse $loop m; losetup -d $loop`)
 	err := v.CheckData()
 	if !slices.Equal(v.Loses, []string{Names, Identity, Modes}) || !v.Renumbers || v.Lifetime != Lasting || err == nil || !strings.Contains(err.Error(), "exFAT") {
