@@ -107,12 +107,23 @@ if [ "$(id -u)" -ne 0 ] || ! command -v apt-get >/dev/null 2>&1; then
 	[ "${EDGERAFT_TEST_NO_SKIP:-}" != 1 ] || exit 1
 	exit 0
 fi
-export DEBIAN_FRONTEND=noninteractive
+
+# apt_get ARGUMENT... waits up to ten minutes for automatic updates, which hold the locks on a new machine.
+# apt itself can wait for the lock of dpkg, but not for those of its index and its downloads.
+apt_get() {
+	for second in $(seq 600); do
+		lslocks --noheadings --notruncate --output PATH | grep -Eq '^/var/(lib/apt/lists|cache/apt/archives)/lock' || break
+		[ "$second" -gt 1 ] || echo "waiting for another run of apt"
+		sleep 1
+	done
+	quietly env DEBIAN_FRONTEND=noninteractive apt-get -q -o DPkg::Lock::Timeout=600 "$@"
+}
+
 # An index that fails to load is no matter as long as the packages are found.
-quietly apt-get -q update || echo "test-deps.sh: apt-get update failed; trying with the index there is" >&2
+apt_get update || echo "test-deps.sh: apt-get update failed; trying with the index there is" >&2
 echo "installing$missing"
 # shellcheck disable=SC2086 # a list of packages
-quietly apt-get -q -y install --no-install-recommends $missing
+apt_get -y install --no-install-recommends $missing
 node_red
 # The tests need the programs of these packages, not their services.
 for service in mosquitto ejabberd prometheus etcd; do
