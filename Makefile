@@ -1,6 +1,6 @@
 # Short names for common commands. CONTRIBUTING.md says when to use which.
 
-.PHONY: build test check ci lint generate vuln
+.PHONY: build test check ci full lint generate vuln
 
 build: # ./edgeraft, for this machine
 	CGO_ENABLED=0 go build -trimpath -o edgeraft ./cmd/edgeraft
@@ -8,11 +8,14 @@ build: # ./edgeraft, for this machine
 test: # the quick tests; they need neither root nor other programs
 	go test -short ./...
 
-check: # linters, the race detector and real agents; needs root
+check: # all that a change needs; needs root
 	scripts/test.sh
 
-ci: # every test, none skipped; needs root
+ci: # the same, but a test that cannot run here fails
 	.ci/run
+
+full: # every test, for a release; needs root
+	scripts/test.sh full
 
 lint:
 	scripts/test.sh format vet lint

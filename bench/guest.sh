@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the test of integration/guest on the systems that CI leaves out. Needs root, and the machine for itself.
+# Runs the test of integration/guest on the systems that scripts/test.sh leaves out. Needs root, and the machine for itself.
 #
 #   bench/guest.sh                   Debian 13 for arm64 with pages of 16 KiB, as on a Pi 5
 #   bench/guest.sh bullseye          Debian 11 for armhf, with Linux 5.10

@@ -21,7 +21,7 @@ step() {
 	) >"$logs/$1.log" 2>&1 </dev/null 3>&-
 	status=$?
 	((status == 0)) || result=FAILED
-	printf '== %-12s %6s  %s\n' "$1" "$(minutes $((SECONDS - began)))" "$result" >"$logs/$1.result"
+	printf '== %-15s %6s  %s\n' "$1" "$(minutes $((SECONDS - began)))" "$result" >"$logs/$1.result"
 	flock "$logs" cat "$logs/$1.result" "$logs/$1.log"
 }
 

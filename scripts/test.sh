@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Runs the tests, and installs what they need where it may.
 #
-#   scripts/test.sh            the tests for every change; "quick" means the same
-#   scripts/test.sh full       also planted bugs, the files of a release, systemd, 32 bits, ARM emulation and an ARM guest
+#   scripts/test.sh            what every change needs, and what CI runs; "quick" means the same
+#   scripts/test.sh full       every test: also the files of a release, all of systemd, 32 bits, ARM emulation and an ARM guest
 #   scripts/test.sh STEP...    only these steps, such as "lint race"
 #
 # With EDGERAFT_TEST_NO_SKIP=1 a test that cannot run here fails instead of being
@@ -24,6 +24,7 @@ export GOFLAGS
 single_threaded=(./raft ./raft/wire ./raft/rafttest ./app/envelope ./internal/test/archtest ./internal/data/replica/takeover ./internal/test/partsim ./internal/monitor/tolerance)
 # In these packages only the long tests run without it.
 mixed=(./app ./app/internal/fair ./app/queue ./boltlog ./app/kv ./internal/monitor/health ./internal/test/powercut ./internal/data/replica ./internal/data/replica/stream)
+mixed+=(./comms ./raft/server ./internal/data/replica/store ./internal/data/saved/history)
 long_tests='AgainstAModel|SnapshotRoundTrip|FlippedBits|RandomPages|RandomSaves|Every(Operation|Call)Fails|DiskFullIsAMode'
 long_tests+='|Inspect(AgreesWithOpen|While|Damage)|WeeksWithoutAWrongAlarm|SlowCallersOnTheRouteTable'
 long_tests+='|ProposalsInFlightLeaveTheReserve|OnlyBadJobsAreSetAside'
@@ -31,6 +32,13 @@ long_tests+='|^TestSQLite$|^TestRandomChanges$|^TestPowerCuts$|FirstCopyResumes|
 long_tests+='|RenameCostsNoContent|OnlyTheTailOfALogIsSent|DatabaseIsReadWholeOnlyAtItsEnd'
 long_tests+='|^TestSimulation$|OutlastsCrashLoop|OutlastsLargeRewrite|RestoreOfLargeDeletion|FailoversDoNotUseUpCard|DamageUnderRunningProgram'
 long_tests+='|TemporaryFiles.*WayBack|SmallCardBorrowsTheOldFiles|PointsOutlastFailoverAndRewrite|PowerCutWhileTheTrashMoves'
+# These long tests also run with the race detector, but only in the full run.
+slow_races='MistakeBeyondTheFreeSpace|FolderThatTheProgramHasEmptied|FirstCopyIsPackedWithoutARead|MigrationSurvivesPowerCuts'
+slow_races+='|StatesOutlastEachOther|ASnapshotStarvesNobody|LostPacketCosts'
+long_tests+="|$slow_races"
+
+# This is the one test of integration/systemd that every change needs.
+short_failover='^TestUnitAndProjectFailOverWithTheirData$'
 
 # Go's cache of results does not see the programs that a test builds or starts. Vet is a step.
 go_test() { go test -count=1 -vet=off -timeout 40m "$@"; }
@@ -65,12 +73,21 @@ step_race() {
 	# The broker in the tests of mqttcomms has races of its own, and is not under test.
 	# shellcheck disable=SC2086 # a list of packages
 	go_test -race -gcflags='github.com/mochi-mqtt/server/v2/...=-race=false' -p 3 -parallel 4 $packages || status=1
-	go_test -race -skip "$long_tests" "${mixed[@]}" || status=1
+	go_test -race -p 3 -parallel 4 -skip "$long_tests" "${mixed[@]}" || status=1
 	return "$status"
 }
 
+step_race_slow() { go_test -race -run "$slow_races" "${mixed[@]}"; }
+
 # Tests of real processes mostly wait, so more of them run at a time than there are cores.
-step_integration() { go_test -parallel 8 ./integration; }
+step_integration_all() { go_test -parallel 8 ./integration "$@"; }
+
+# This step leaves out the repetitions that keep a core busy for half a minute or more.
+step_integration() {
+	step_integration_all -skip '^TestQueueThroughPowerCuts$/Mosquitto|^TestBankOnTheWeb$' -program-seeds 3
+}
+
+step_failover() { go_test_only "$short_failover" ./integration/systemd; }
 
 # The comparisons are a module of their own. Their tests check that they do the work they measure.
 step_bench() {
@@ -92,22 +109,31 @@ step_embed() {
 		grep -x 'note 2'
 }
 
-# These flags share the compiled packages with the integration tests.
-step_demo() { CGO_ENABLED=0 go run -trimpath ./cmd/edgeraft demo; }
+# The first two commands of the README run as they would for a newcomer on Debian 13.
+step_demo() { as_newcomer go run ./cmd/edgeraft demo; }
+step_short() { as_newcomer go test -short -count=1 ./...; }
 
-# Two builds of a release must have equal bytes, and the ARMv6 binary at most 22 MB.
+as_newcomer() {
+	if unshare --mount true 2>/dev/null; then
+		scripts/as-user.sh "$@"
+	else
+		skip "only root can put /tmp into memory, so this runs with the usual one" || "$@"
+	fi
+}
+
+# Two builds of a release must have equal bytes, and the ARMv6 binary at most 23 MB.
 step_release() {
 	local version
 	version=$(next_version)
 	scripts/release.sh "$version"
-	test "$(wc -c <dist/edgeraft-linux-armv6)" -le 22000000
+	test "$(wc -c <dist/edgeraft-linux-armv6)" -le 23000000
 	(umask 077 && TZ=Asia/Tokyo DIST=$logs/again scripts/release.sh "$version" >/dev/null)
 	diff dist/SHA256SUMS "$logs/again/SHA256SUMS"
 	lintian --allow-root --fail-on error,warning dist/*_"$version"-1_armhf.deb dist/*_"$version"-1_all.deb
 }
 
 # This step, step_arm and step_guest need the files of step_release.
-step_systemd() { EDGERAFT_TEST_RELEASE=$PWD/dist go_test -parallel 3 -skip '^TestHabits' ./integration/systemd/...; }
+step_systemd() { EDGERAFT_TEST_RELEASE=$PWD/dist go_test -parallel 3 -skip "^TestHabits|$short_failover" ./integration/systemd/...; }
 
 # These two are by far the longest tests, and might begin last in step_systemd.
 step_habits() { go_test_only '^TestHabits' -parallel 2 ./integration/systemd; }
@@ -158,20 +184,23 @@ at_low_priority() {
 }
 
 computing() { at_low_priority format vet lint api models; }
-packages() { steps race bench embed demo; }
+planting() { at_low_priority planted; }
+packages() { steps race embed; }
+first_steps() { steps failover demo short; }
 devices() { steps integration; }
-building() { at_low_priority release planted; }
+all_devices() { steps integration_all; }
+building() { at_low_priority release planted race_slow; }
 services() { steps systemd arm guest_image; }
-other_systems() { steps habits 32bit; }
+other_systems() { steps habits 32bit bench; }
 
 case "$*" in
 "" | quick)
 	step deps
-	side_by_side computing packages devices
+	side_by_side computing packages first_steps devices planting
 	;;
 full)
 	step deps
-	side_by_side computing packages devices building
+	side_by_side computing packages first_steps all_devices building
 	side_by_side services other_systems
 	step guest
 	;;

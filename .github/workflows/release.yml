@@ -6,7 +6,7 @@ permissions:
   contents: read
 jobs:
   tests:
-    uses: ./.github/workflows/tests.yml
+    uses: ./.github/workflows/full.yml
   release:
     needs: tests
     runs-on: ubuntu-latest

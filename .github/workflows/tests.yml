@@ -3,7 +3,6 @@ on:
   push:
     branches: ["**"]
   pull_request:
-  workflow_call: # release.yml
 permissions:
   contents: read
 env:
@@ -21,9 +20,9 @@ jobs:
           check-latest: true
       - run: make test
       - run: make vuln
-  all:
+  with-root:
     runs-on: ubuntu-latest
-    timeout-minutes: 180
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
         with:
@@ -32,5 +31,5 @@ jobs:
         with:
           go-version: ${{ env.GO_VERSION }}
           check-latest: true
-      - run: pipx install 'ruff==0.16.*'
+      - uses: mamba-org/setup-micromamba@v2 # for ruff and the newest Compose
       - run: sudo env "PATH=$PATH" .ci/run
