@@ -35,7 +35,8 @@ var demoCommand = command{
 		return func(ctx context.Context, inv *invocation) error {
 			ctx, cancel := context.WithTimeout(ctx, *timeout)
 			defer cancel()
-			ctx, stop := signal.NotifyContext(ctx, syscall.SIGPIPE) // otherwise `edgeraft demo | head` would leave files behind
+			// The files would stay behind after `edgeraft demo | head`, a closed terminal, or a second signal.
+			ctx, stop := signal.NotifyContext(ctx, syscall.SIGPIPE, syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM)
 			defer stop()
 			d := &demo{out: inv.stdout, begun: time.Now()}
 			err := d.run(ctx)
