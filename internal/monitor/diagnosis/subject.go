@@ -63,7 +63,7 @@ func subjectOf(c config.Config) doctor.Subject {
 		c.DataDir = abs
 	}
 	s := doctor.Subject{
-		DataDir: c.DataDir, KeyFile: c.KeyFile, Cluster: c.Cluster,
+		DataDir: c.DataDir, KeyFile: c.KeyFile, Cluster: c.Cluster, AllowVolatile: c.VolatileStorage == config.VolatileAllow,
 		MQTT: c.Uses(config.TransportMQTT), Brokers: c.MQTT.Access, ExpiryWarning: c.MQTT.ExpiryWarning, OnAlarm: c.OnAlarm,
 	}
 	if access, err := c.HomeAssistantAccess(); err == nil { // it is an error if none is set

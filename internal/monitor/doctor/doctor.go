@@ -53,6 +53,7 @@ const (
 // agent.
 type Subject struct {
 	DataDir, KeyFile string
+	AllowVolatile    bool // volatile_storage is "allow"
 	Cluster          string
 	UDP              string   // udp.listen; "" if UDP is no transport
 	Multicast        bool     // discovery uses it

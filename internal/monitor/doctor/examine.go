@@ -80,7 +80,7 @@ func sections(h host, s Subject) []section {
 	return []section{
 		{groupFiles, "files", func(context.Context) []Finding { return files(s) }, Error, "looking at the files did not end in time: the disk does not answer"},
 		{groupFiles, "on_alarm", func(context.Context) []Finding { return alarmProgram(s) }, Error, "looking at the program did not end in time"},
-		{groupStorage, "file system", func(context.Context) []Finding { return h.storage(s.DataDir) }, Error, "looking at the file system did not end in time: the disk does not answer"},
+		{groupStorage, "file system", func(context.Context) []Finding { return h.storage(s) }, Error, "looking at the file system did not end in time: the disk does not answer"},
 		{groupStorage, checkSpeed, func(context.Context) []Finding { return speed(s.DataDir) }, Error, "not one synced write came back in time: the disk is stuck"},
 		{groupNetwork, checkMulticast, func(ctx context.Context) []Finding { return multicast(ctx, s) }, Note, "asking by multicast did not end in time"},
 		{groupNetwork, "members", func(ctx context.Context) []Finding { return reach(ctx, s) }, Note, "asking the other devices did not end in time"},

@@ -49,6 +49,8 @@ func TestJudgeFileSystem(t *testing.T) {
 	ro.readOnly = true
 	volatile, fine := on("overlay"), on("overlay")
 	volatile.Lifetime = storage.InMemory
+	allowed := volatile
+	allowed.memoryAllowed = true
 	fine.Upper = "ext4"
 	untried := on("overlay")
 	untried.Lifetime = storage.Unknown
@@ -76,6 +78,7 @@ func TestJudgeFileSystem(t *testing.T) {
 		"read-only":    {ro, want{Error, "read-only"}},
 		"overlay":      {untried, want{Warning, "could not be seen"}},
 		"overlayroot":  {volatile, want{Error, "in memory"}},
+		"allowed":      {allowed, want{Note, "volatile_storage allows"}},
 		"container":    {fine, want{OK, "ext4"}},
 		"unseen":       {disk{}, want{Note, "not known"}},
 		"absent":       {disk{err: unix.EIO}, want{Error, "input/output"}},

@@ -22,10 +22,13 @@ type disk struct {
 	fastCommit bool // ext4 has the feature fast_commit
 	readOnly   bool
 	err        error
+
+	memoryAllowed bool // volatile_storage is "allow"
 }
 
-func (h host) storage(dir string) []Finding {
-	d := h.lookAtDisk(storage.Judge(storage.Nearest(dir)))
+func (h host) storage(s Subject) []Finding {
+	d := h.lookAtDisk(storage.Judge(storage.Nearest(s.DataDir)))
+	d.memoryAllowed = s.AllowVolatile
 	out := []Finding{judgeFileSystem(d)}
 	if d.err != nil {
 		return out
@@ -105,6 +108,8 @@ func judgeFileSystem(d disk) Finding {
 	case d.readOnly:
 		return found(groupStorage, check, Error, "%s lies on a file system that is mounted read-only", d.Dir).
 			do("a damaged card often becomes read-only: look for errors, then replace it").typing("dmesg | grep -iE 'ext4|mmc|I/O error' | tail")
+	case d.Lifetime == storage.InMemory && d.memoryAllowed:
+		return found(groupStorage, check, Note, "%s lies in memory (%s), as volatile_storage allows: all is gone with the power", d.Dir, d.Name())
 	case d.Lifetime == storage.InMemory:
 		return found(groupStorage, check, Error, "%s lies in memory (%s): all is gone with the power, so this device has no vote", d.Dir, d.Name()).do(writable)
 	case d.Mount.Type == "":
