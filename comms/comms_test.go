@@ -121,6 +121,9 @@ func TestJoinGoesToEveryoneKnown(t *testing.T) {
 }
 
 func TestSeedNamesAreResolved(t *testing.T) {
+	if _, err := net.LookupHost("localhost"); err != nil {
+		testenv.Skip(t, "it needs localhost in /etc/hosts: %v", err)
+	}
 	b := listen(t, bob)
 	_, port, _ := net.SplitHostPort(local(b).String())
 	a := listen(t, alice, withSeeds(net.JoinHostPort("localhost", port)))

@@ -14,6 +14,7 @@ const newestCompose = "/opt/edgeraft-tests/docker-compose/bin/docker-compose"
 
 func resolveWithNewest(t *testing.T, file string) []byte {
 	t.Helper()
+	testenv.Slow(t)
 	if _, err := os.Stat(newestCompose); err != nil {
 		testenv.Skip(t, "the newest Compose is not installed; run scripts/test-deps.sh")
 	}
