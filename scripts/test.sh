@@ -183,24 +183,24 @@ at_low_priority() {
 	steps "$@"
 }
 
-computing() { at_low_priority format vet lint api models; }
-planting() { at_low_priority planted; }
+checking() { at_low_priority format vet lint api planted; }
+simulating() { at_low_priority models; }
 packages() { steps race embed; }
 first_steps() { steps failover demo short; }
 devices() { steps integration; }
 all_devices() { steps integration_all; }
-building() { at_low_priority release planted race_slow; }
+building() { at_low_priority release race_slow; }
 services() { steps systemd arm guest_image; }
 other_systems() { steps habits 32bit bench; }
 
 case "$*" in
 "" | quick)
 	step deps
-	side_by_side computing packages first_steps devices planting
+	side_by_side checking simulating packages first_steps devices
 	;;
 full)
 	step deps
-	side_by_side computing packages first_steps all_devices building
+	side_by_side checking simulating packages first_steps all_devices building
 	side_by_side services other_systems
 	step guest
 	;;
