@@ -215,6 +215,8 @@ func TestDoctorOfDevice(t *testing.T) {
 
 	two := newAgent(t, net, 2, "EDGERAFT_DISCOVERY=off")
 	two.smallDisk(20 << 20)
+	two.doctor().must(t, "file system", "note", "as volatile_storage allows")
+	two.env = append(two.env, "EDGERAFT_VOLATILE_STORAGE=demote")
 	empty := two.fillDisk()
 	r = two.doctor()
 	r.must(t, "file system", "error", "tmpfs")
