@@ -189,7 +189,8 @@ func TestDamageIsReportedAndTheRestIsKept(t *testing.T) {
 	whole := open(t, nil)
 	addMany(t, whole, jobs)
 	content := contentOf(t, whole)
-	one := open(t, bytes.ReplaceAll(content, []byte("reading 77"), []byte("reading 78")))
+	// 0x4a is CBOR's head of ten bytes. Without it, "reading 7" also matches if its random checksum begins with a 7.
+	one := open(t, bytes.ReplaceAll(content, []byte("\x4areading 77"), []byte("\x4areading 78")))
 	if got := len(jobsOf(t, one)); got != jobs-1 || one.Damaged() == "" {
 		t.Errorf("%d jobs are left beside %q", got, one.Damaged())
 	}
