@@ -49,7 +49,10 @@ func TestRemovedPhotosComeBack(t *testing.T) {
 	c.run(standby)
 	_, token := c.awaitHolder("album", 0, holder, standby)
 
-	check(os.RemoveAll(c.dirs[holder] + "/photos"))
+	// A rename takes all photos at once. If a snapshot fell between two of them, the last few would go to the packs instead.
+	removed := filepath.Join(c.dirs[holder], "../removed")
+	check(os.Rename(c.dirs[holder]+"/photos", removed))
+	check(os.RemoveAll(removed))
 	lab.Eventually(t, "the standby has the photos in its trash", time.Minute*slowness, func() error {
 		if list := holder.must("data", "list", "album"); !strings.Contains(list, "60 MiB of removed files") {
 			return errors.New(list)

@@ -3,8 +3,10 @@ package store
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -50,9 +52,12 @@ func newAlbum(t *testing.T, folder, private string, copyBytes int64) *album {
 }
 
 // removePhotos returns the point from before.
-func (a *album) removePhotos() uint64 {
+func (a *album) removePhotos() uint64 { return a.remove(slices.Collect(maps.Keys(a.photos))...) }
+
+// remove takes one version for some files, and returns the point from before.
+func (a *album) remove(names ...string) uint64 {
 	var ops []tree.Op
-	for name := range a.photos {
+	for _, name := range names {
 		ops = append(ops, tree.Op{Verb: tree.Remove, Path: "0/" + name})
 	}
 	check(a.T, a.Receive(a.Context(), ops))
@@ -85,6 +90,19 @@ func TestTrashStaysOnTheDiskOfTheFolder(t *testing.T) {
 	a.leave(card, 7*photoBytes)
 	before := a.removePhotos()
 	a.reopen()
+	a.expectRestore(before)
+}
+
+// A snapshot may fall into a long removal. What is left by then may be little enough for the packs.
+func TestRemovalInTwoVersionsIsUndone(t *testing.T) {
+	card := newTmpfs(t)
+	a := newAlbum(t, card+"/data", card+"/private", 3*photoBytes)
+	before := a.remove("photo2", "photo3", "photo4", "photo5", "photo6", "photo7")
+	check(t, a.Scan(t.Context(), authoredID))
+	a.remove("photo0", "photo1")
+	if trashed := len(a.keeper.Trash().Files()); trashed != 6 {
+		t.Errorf("the trash has %d files, not the six of the first version", trashed)
+	}
 	a.expectRestore(before)
 }
 
