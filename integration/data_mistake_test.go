@@ -49,7 +49,7 @@ func TestRemovedPhotosComeBack(t *testing.T) {
 	c.run(standby)
 	_, token := c.awaitHolder("album", 0, holder, standby)
 
-	// A rename takes all photos at once. If a snapshot fell between two of them, the last few would go to the packs instead.
+	// A rename takes all photos at once. After a snapshot amid their removal, the last few could go to the packs, not the trash.
 	removed := filepath.Join(c.dirs[holder], "../removed")
 	check(os.Rename(c.dirs[holder]+"/photos", removed))
 	check(os.RemoveAll(removed))
