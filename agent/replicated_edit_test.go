@@ -86,8 +86,9 @@ func TestProgramWithAnotherStateTakesTheCheckpoint(t *testing.T) {
 	testenv.Slow(t)
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
-	right := s.open(p.socket, bank(0), replicated.Options{})
-	wrong := s.open(p.socket, bank(1), replicated.Options{})
+	// Both run in one binary. Only Code shows that they differ, so that the sender's outcome counts.
+	right := s.open(p.socket, bank(0), replicated.Options{Code: "no fee"})
+	wrong := s.open(p.socket, bank(1), replicated.Options{Code: "fee"})
 	right.propose("5", "5")
 	wrong.reported("another state", "command 2", "from a map")
 	p.finding("object_differs", "object o")
