@@ -2,6 +2,7 @@ package raft
 
 import (
 	"fmt"
+	"slices"
 )
 
 // receiveAppend handles AppendEntries of the current term (§3.5). It is correct
@@ -19,6 +20,7 @@ func (c *Core) receiveAppend(m Message, b AppendRequest) error {
 	c.reads.round = max(c.reads.round, b.Read)
 
 	if !c.fits(b) {
+		c.hearCommit(b.Commit) // so a member that only rejects counts as behind
 		c.send(m.From, c.rejectAppend(b))
 		return nil
 	}
@@ -60,10 +62,8 @@ func (c *Core) checkAppend(m Message, b AppendRequest) error {
 	if c.role == Leader || c.leader != "" && c.leader != m.From {
 		return unexpected("a second leader in one term")
 	}
-	for _, e := range b.Entries {
-		if e.Index > c.log.base && e.Index <= c.commit && c.log.term(e.Index) != e.Term {
-			return unexpected("it contradicts a committed entry")
-		}
+	if c.contradicts(Entry{Index: b.PrevIndex, Term: b.PrevTerm}) || slices.ContainsFunc(b.Entries, c.contradicts) {
+		return unexpected("it contradicts a committed entry")
 	}
 	if es := c.unknown(b.Entries); len(es) > 0 && c.fits(b) {
 		before := es[0].Index - 1
@@ -72,6 +72,11 @@ func (c *Core) checkAppend(m Message, b AppendRequest) error {
 		}
 	}
 	return nil
+}
+
+// contradicts reports whether the log has another committed entry in the place of e.
+func (c *Core) contradicts(e Entry) bool {
+	return e.Index >= c.log.base && e.Index <= c.commit && c.log.term(e.Index) != e.Term
 }
 
 // fits reports whether the log agrees with the leader's up to PrevIndex.

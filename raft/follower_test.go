@@ -1,6 +1,9 @@
 package raft
 
-import "testing"
+import (
+	"errors"
+	"testing"
+)
 
 // TestALeaderThatIsSilentIsForgotten: a device that may not campaign forgets a
 // silent leader too. Otherwise its status would name a dead leader for ever.
@@ -50,5 +53,15 @@ func TestANoticeThatOvertakesItsEntriesCounts(t *testing.T) {
 	s.must(idB, 2, AppendRequest{PrevIndex: 2, PrevTerm: 2, Entries: entry(3), Commit: 1})
 	if s.commit != 3 {
 		t.Errorf("commit %d after entry 3, want 3", s.commit)
+	}
+}
+
+// Such a leader exists if the cards of a quorum have lost the entry.
+func TestLeaderWithoutACommittedEntryIsRefused(t *testing.T) {
+	s := newSingle(t, voters(idA, idB, idC))
+	s.must(idB, 2, AppendRequest{PrevIndex: 1, PrevTerm: 1, Entries: []Entry{{Index: 2, Term: 2, Kind: EntryNoOp}}, Commit: 2})
+	err := s.gets(idC, 3, AppendRequest{PrevIndex: 2, PrevTerm: 3, Entries: []Entry{{Index: 3, Term: 3, Kind: EntryNoOp}}, Commit: 3})
+	if !errors.Is(err, ErrUnexpected) || s.log.last() != 2 {
+		t.Errorf("it has %d entries, and says: %v", s.log.last(), err)
 	}
 }

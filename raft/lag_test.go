@@ -54,3 +54,18 @@ func TestLeaderIsNeverBehind(t *testing.T) {
 		t.Error("the leader is behind")
 	}
 }
+
+func TestMemberThatTakesNoEntriesIsBehind(t *testing.T) {
+	s := newSingle(t, voters(idA, idB, idC))
+	s.must(idB, 2, AppendRequest{PrevIndex: 1, PrevTerm: 1, Commit: 1})
+	if s.Status().Behind {
+		t.Fatal("it is behind with the whole log")
+	}
+	for range behindElections * s.cfg.ElectionTicks {
+		s.must(idB, 2, AppendRequest{PrevIndex: 2, PrevTerm: 2, Commit: 2})
+		s.ticks(1)
+	}
+	if st := s.Status(); !st.Behind || st.BehindTicks == 0 {
+		t.Errorf("after it has rejected every request: %+v", st)
+	}
+}
