@@ -147,7 +147,9 @@ func (c *Core) receiveAppendResponse(m Message, b AppendResponse) error {
 		c.handOver()
 	}
 	if b.Rejected {
-		if m.Volatile && b.Prev <= p.match { // it has rebooted, and lost what it had confirmed
+		// A member that rejects the newest request, and had acknowledged all before it, has lost entries: its storage is
+		// volatile, or its card has lost a write. If the rejection is only late, some entries are sent twice.
+		if b.Prev == p.match && b.Prev == p.next-1 {
 			p.match = 0
 			p.arrived = 0
 		}
