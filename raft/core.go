@@ -21,7 +21,8 @@ type Config struct {
 	// ElectionTicks.
 	HeartbeatTicks int
 	// RollCallTicks is the time in which a member answers a leader. Set it if heartbeats are much rarer than
-	// that: a change of the voters and a transfer then ask who is there. With 0 they rely on the heartbeats.
+	// that: a change of the voters and a transfer then ask who is there, and an answer that is overdue is asked
+	// for. With 0 they rely on the heartbeats.
 	RollCallTicks int
 	// StallTicks is the time after which a leader with uncommitted entries steps
 	// down if it commits nothing, or if its disk has no room for entries. Otherwise
@@ -344,6 +345,7 @@ func (c *Core) Tick() {
 	c.tickReads()
 	c.tickLag()
 	c.tickFounding()
+	c.tickReminders()
 	c.behaviour().tick(c)
 }
 
@@ -376,5 +378,5 @@ func (c *Core) TicksUntilWork() int {
 	if c.Founds() {
 		n = min(n, c.ticksUntilFounding())
 	}
-	return max(min(n, c.ticksUntilRepeat()), 1)
+	return max(min(n, c.ticksUntilRepeat(), c.ticksUntilReminder()), 1)
 }

@@ -44,6 +44,9 @@ type leaderWatch struct {
 	// comes from lost packets, or from devices without enough processor time.
 	longest int
 	calm    int // ticks since longest changed
+
+	waited     patience
+	unanswered int // requests for a sign of life since the last message of a leader
 }
 
 // questionTicks returns the time between two requests to a silent leader. One
@@ -118,6 +121,11 @@ func (c *Core) heardLeader() {
 	if w.reported != 0 && w.reported == c.hard.Term {
 		w.reported, w.cooldown = 0, hintCooldown*c.cfg.ElectionTicks
 	}
+	if w.unanswered > 1 { // this message answers only one request, so a gap has ended
+		c.repeatRequests()
+	}
+	w.unanswered = 0
+	w.waited = 0
 	c.watchLeader()
 }
 
@@ -130,6 +138,7 @@ func (c *Core) askLeader() {
 	}
 	c.watch.askAt = c.elapsed + pause
 	c.watch.expectAt = math.MaxInt
+	c.watch.unanswered++
 	c.sendAs(c.leader, c.preVoteRequest(), false) // the questions have their own pace
 }
 

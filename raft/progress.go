@@ -37,6 +37,7 @@ type progress struct {
 	offered   int // end of the pieces in flight
 	confirmed int // bytes that it has confirmed lately (hasRoomForPiece)
 	catchUp   catchUp
+	waited    patience
 	// commitSent is the last commit index sent to the member.
 	commitSent Index
 }
@@ -126,6 +127,7 @@ func (c *Core) receiveAppendResponse(m Message, b AppendResponse) error {
 		return fmt.Errorf("append response from %s beyond the end of the log: %w", m.From, ErrUnexpected)
 	}
 	p.silent, p.short = 0, b.Short
+	p.waited = 0
 	p.writing = b.Received > b.Match
 	c.noteAnswer(p)
 	c.lead.anyShort = c.lead.anyShort || b.Short

@@ -201,7 +201,7 @@ func (c *Core) tickPieces(p *progress) {
 // Otherwise the number of pieces in flight would grow. A member that is off gets
 // only heartbeats.
 func (c *Core) repeatPiece(p *progress) {
-	if p.sinceSent >= c.cfg.HeartbeatTicks {
+	if p.sinceSent >= min(c.cfg.HeartbeatTicks, c.presenceTicks()) {
 		p.waiting = false
 	}
 }
@@ -212,6 +212,7 @@ func (c *Core) receiveSnapshotResponse(m Message, b SnapshotResponse) error {
 		return nil // removed since
 	}
 	p.silent = 0
+	p.waited = 0
 	if p.sending == nil || p.sending.Index != b.Index || b.Offset > uint64(len(p.sending.Data)) {
 		return nil // answer for an earlier snapshot
 	}

@@ -106,10 +106,16 @@ func (s *Server) askToJoin() {
 
 // Discovered reports a discovered device; "" stands for any device. A device
 // without a cluster asks to join at once. A member tells the discovered device
-// about this cluster.
+// about this cluster, or repeats what may have been lost between the two.
 func (s *Server) Discovered(ctx context.Context, id raft.NodeID) error {
 	return s.do(ctx, func() {
+		s.catchUp()
 		s.join.hurry(s.cfg.Core.HeartbeatTicks)
+		for _, m := range s.core.Config().Members {
+			if m.ID != s.cfg.Core.ID && (id == "" || id == m.ID) {
+				s.core.Reconnected(m.ID)
+			}
+		}
 		if id.Valid() && id != s.cfg.Core.ID && !s.core.State().Cluster.IsZero() {
 			s.peer(id).tellings, s.telling = tellings, true
 			s.tellForeign(id)

@@ -56,8 +56,9 @@ func TestNobodyWaitsForASlowHeartbeat(t *testing.T) {
 
 		<-time.After(time.Minute) // for the last confirmations
 		w.lan.setCut(follower.id, true)
-		before := w.lan.notices.Load()
 		w.tell(w.leader(), "", "news")
+		<-time.After(90 * time.Second) // the election timeout, which ends the reminders
+		before := w.lan.notices.Load()
 		<-time.After(10 * time.Minute)
 		if n := w.lan.notices.Load() - before; n > 30 {
 			t.Errorf("%d messages in 20 heartbeats have notices, with one silent member", n)
