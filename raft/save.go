@@ -109,7 +109,8 @@ func (c *Core) takeSave() *Save {
 
 // SaveCommit has the next Ready save the commit index, if it has grown since the
 // last Save. It returns the number of the Save that makes it durable. Call it
-// before a stop: on its own, the commit index is not worth a write.
+// before a stop, and when no write has followed a change for a while: a write for
+// each commit would double the wear of the card.
 func (c *Core) SaveCommit() uint64 {
 	c.Release()
 	if c.hard.Commit < c.commit {

@@ -3,11 +3,37 @@ package server
 import (
 	"context"
 	"time"
+
+	"github.com/edgeraft/edgeraft/raft"
 )
+
+// commitDelay is the time after which a device stores the commit index of a change, if no other write has done so.
+// A device that starts alone applies its log only up to that index. The delay lets a burst share one write, and leaves
+// a slow card ten seconds of the half minute that the manual promises.
+const commitDelay = 20 * time.Second
 
 // Replayed returns a channel that is closed when Run has applied the stored snapshot, and all
 // stored entries that this device knows to be committed.
 func (s *Server) Replayed() <-chan struct{} { return s.replayed }
+
+// planCommitSave is called before e is applied. An entry that only stores the time is not worth a second write.
+func (s *Server) planCommitSave(e raft.Entry) {
+	if !s.saveCommitAt.IsZero() || e.Index <= s.core.State().Commit {
+		return
+	}
+	due := s.parts.App.Due()
+	if len(e.Data) > 0 || e.Kind == raft.EntryConfig || (due != 0 && due < e.Time) {
+		s.saveCommitAt = time.Now().Add(commitDelay)
+	}
+}
+
+// saveCommitIfDue carries out the plan of planCommitSave.
+func (s *Server) saveCommitIfDue() {
+	if !s.saveCommitAt.IsZero() && !time.Now().Before(s.saveCommitAt) {
+		s.saveCommitAt = time.Time{}
+		s.core.SaveCommit()
+	}
+}
 
 // SaveCommit starts to store the commit index now. Run then does not store it at its end, where
 // the write would delay a restart.

@@ -18,17 +18,7 @@ func TestADeviceThatStartsAloneHasItsLastCommand(t *testing.T) {
 			w.mustPropose(d, "open")
 			w.mustPropose(d, "shut")
 			<-time.After(time.Second)
-			saves := func() int {
-				d.card.mu.Lock()
-				defer d.card.mu.Unlock()
-				return d.card.saves
-			}
-			before := saves()
-			<-time.After(time.Minute)
-			if n := saves() - before; n != 0 {
-				t.Errorf("%d writes of an idle device", n)
-			}
-
+			before := d.card.count()
 			w.lan.setCut(d.id, true)
 			if early {
 				if err := d.SaveCommit(t.Context()); err != nil {
@@ -44,9 +34,79 @@ func TestADeviceThatStartsAloneHasItsLastCommand(t *testing.T) {
 					t.Errorf("it starts with %q", got)
 				}
 			}
-			if n := saves() - before; n != 1 {
+			if n := d.card.count() - before; n != 1 {
 				t.Errorf("%d writes for two stops, of which one had news", n)
 			}
 		})
 	}
+}
+
+func (c *card) count() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.saves
+}
+
+func TestPowerCutKeepsWhatWasAppliedHalfAMinuteBefore(t *testing.T) {
+	for name, x := range map[string]struct {
+		commands []string
+		wait     time.Duration // until the last change
+		want     []string
+	}{
+		"a burst":   {[]string{"open", "shut"}, 0, []string{"open", "shut"}},
+		"an expiry": {[]string{"due in 60000"}, time.Minute, []string{"due in 60000", "is due"}},
+	} {
+		for _, heartbeatTicks := range []int{10, 1200} {
+			testenv.Bubble(t, func(t *testing.T) {
+				w := startWith(t, 3, func(w *world) { w.heartbeatTicks = heartbeatTicks })
+				defer w.haltAll()
+				for _, command := range x.commands {
+					w.mustPropose(w.leader(), command)
+				}
+				<-time.After(x.wait + 30*time.Second)
+				for _, d := range w.devices {
+					w.lan.setCut(d.id, true)
+				}
+				for _, d := range w.devices {
+					w.restartWith(d, d.card.content())
+					<-d.Replayed()
+					if got := d.app.all(); !slices.Equal(got, x.want) {
+						t.Errorf("after %s, %s starts with %q", name, d.id, got)
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestCommitIndexCostsOneWriteAfterABurst(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		w := start(t, 3)
+		defer w.haltAll()
+		d := w.followers()[0]
+		// extraWrites returns the writes without an entry during f and an idle hour.
+		extraWrites := func(f func()) int {
+			writes := d.card.count()
+			last := w.status(d).Last
+			f()
+			<-time.After(time.Hour)
+			return d.card.count() - writes - int(w.status(d).Last-last)
+		}
+		<-time.After(time.Minute)
+		burst := func() {
+			for range 10 {
+				w.mustPropose(d, "reading")
+				<-time.After(commitDelay - time.Second)
+			}
+		}
+		if n := extraWrites(burst); n != 1 {
+			t.Errorf("%d further writes for a burst", n)
+		}
+		if n := extraWrites(func() {}); n != 0 {
+			t.Errorf("%d writes of an idle device", n)
+		}
+		if n := extraWrites(func() { w.mustPropose(d, "due in 86400000") }); n != 1 {
+			t.Errorf("%d further writes for a deadline and the entries that store the time", n)
+		}
+	})
 }

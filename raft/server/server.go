@@ -30,6 +30,8 @@ type Server struct {
 	durable uint64 // last Save that is durable
 	// commitSaved: SaveCommit was called.
 	commitSaved bool
+	// saveCommitAt is zero if the last Save has the commit index of every applied change.
+	saveCommitAt time.Time
 	// sinceSnapshot is the size of the entries applied since the last snapshot.
 	sinceSnapshot   int
 	snapshotEarly   int   // bytes by which the next snapshot comes before Config.SnapshotBytes
@@ -268,6 +270,7 @@ func (s *Server) tick() {
 	s.proposeMembership()
 	s.admitNext()
 	s.askToJoin()
+	s.saveCommitIfDue()
 }
 
 // passTick passes one tick. The core's time starts after the copy check, because
@@ -302,6 +305,9 @@ func (s *Server) sleep() time.Duration {
 	}
 	if s.gatherAgain != 0 {
 		sleep = min(sleep, s.gatherAgain-time.Since(s.clock.began))
+	}
+	if !s.saveCommitAt.IsZero() {
+		sleep = min(sleep, time.Until(s.saveCommitAt))
 	}
 	return sleep
 }
@@ -350,6 +356,7 @@ func (s *Server) drain() {
 		if rd.Save != nil {
 			s.tellLogged(rd.Save.Entries)
 			s.disk.put(*rd.Save)
+			s.saveCommitAt = time.Time{}
 		}
 		s.send(rd.Messages)
 		s.restore(rd.Restore)
@@ -366,6 +373,7 @@ func (s *Server) apply(es []raft.Entry) {
 		var result []byte
 		if s.failed == nil {
 			s.sinceSnapshot += e.Size()
+			s.planCommitSave(e)
 			result = s.parts.App.Apply(e)
 			if s.cfg.AppFailed != nil {
 				s.failed = s.cfg.AppFailed()
