@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/simlan"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -28,7 +29,7 @@ var simCalls = map[string]func(*simCluster){
 
 // loseEachPacket repeats a call, and loses another one of its packets each time.
 func loseEachPacket(c *simCluster, name string, call func(*simCluster)) {
-	roundTrip := 2 * c.delay
+	roundTrip := 2 * c.Delay
 	plain, packets := c.measure(0, call)
 	var worst time.Duration
 	for lost := 1; lost <= packets; lost++ {
@@ -50,7 +51,7 @@ func TestLostPacketCostsOneRoundTrip(t *testing.T) {
 		for _, flush := range []time.Duration{fastFlush, slowFlush} {
 			t.Run(fmt.Sprintf("round trip %v, flush %v", roundTrip, flush), func(t *testing.T) {
 				testenv.Bubble(t, func(t *testing.T) {
-					c := newSimCluster(t, &simLAN{delay: roundTrip / 2}, flush)
+					c := newSimCluster(t, &simlan.LAN{Delay: roundTrip / 2}, flush)
 					for name, call := range simCalls {
 						loseEachPacket(c, name, call)
 					}
@@ -69,7 +70,7 @@ func TestLostPacketCostsAnElectionOneRoundTrip(t *testing.T) {
 	const roundTrip = 10 * time.Millisecond
 	elect := func(lost int) (took time.Duration, packets int) {
 		testenv.Bubble(t, func(t *testing.T) {
-			c := newSimCluster(t, &simLAN{delay: roundTrip / 2}, fastFlush)
+			c := newSimCluster(t, &simlan.LAN{Delay: roundTrip / 2}, fastFlush)
 			next := c.status(0).Applied + 1 // a new leader commits an entry
 			took, packets = c.measure(lost, func(c *simCluster) {
 				c.must(c.members[0].comms.Close())
@@ -103,7 +104,7 @@ func TestPacketsWithoutLoss(t *testing.T) {
 		"ten heartbeats":             {false, idle, 10 * 4},
 	} {
 		testenv.Bubble(t, func(t *testing.T) {
-			c := newSimCluster(t, &simLAN{broker: x.broker, delay: time.Millisecond}, fastFlush)
+			c := newSimCluster(t, &simlan.LAN{Broker: x.broker, Delay: time.Millisecond}, fastFlush)
 			if _, packets := c.measure(0, x.call); packets > x.most || packets < 6 {
 				t.Errorf("%s: %d packets, want at most %d", name, packets, x.most)
 			}
@@ -112,7 +113,7 @@ func TestPacketsWithoutLoss(t *testing.T) {
 }
 
 // simPair returns alice and bob after their offers.
-func simPair(t *testing.T, lan *simLAN) (a, b *Comms) {
+func simPair(t *testing.T, lan *simlan.LAN) (a, b *Comms) {
 	a = simComms(t, lan, 0)
 	b = simComms(t, lan, 1)
 	for range 10 {
@@ -123,7 +124,7 @@ func simPair(t *testing.T, lan *simLAN) (a, b *Comms) {
 	for len(b.received) > 0 {
 		<-b.received
 	}
-	lan.begin(nil)
+	lan.Begin(nil)
 	return a, b
 }
 
@@ -137,16 +138,16 @@ func loseFirst(number int) bool { return number == 1 }
 func TestVoteWaitsForNoLostMessage(t *testing.T) {
 	for _, lost := range []raft.Message{note(alice, bob, 1), large(alice, bob, 10, 1), large(alice, bob, 100_000, 1)} {
 		testenv.Bubble(t, func(t *testing.T) {
-			lan := &simLAN{delay: time.Millisecond}
+			lan := &simlan.LAN{Delay: time.Millisecond}
 			a, b := simPair(t, lan)
-			lan.begin(loseFirst)
+			lan.Begin(loseFirst)
 			a.Send(awaited(lost))
 			time.Sleep(time.Microsecond)
 			vote := raft.Message{From: alice, To: bob, Term: 1, Body: raft.VoteRequest{}}
 			began := time.Now()
 			a.Send(awaited(vote))
 			wantSame(t, receive(t, b), vote)
-			if took := time.Since(began); took != lan.delay {
+			if took := time.Since(began); took != lan.Delay {
 				t.Errorf("behind a lost %T the vote took %v", lost.Body, took)
 			}
 			wantSame(t, receive(t, b), lost)
@@ -157,11 +158,11 @@ func TestVoteWaitsForNoLostMessage(t *testing.T) {
 func TestOffersOutlastLostPackets(t *testing.T) {
 	for first := range 16 {
 		testenv.Bubble(t, func(t *testing.T) {
-			lan := &simLAN{delay: time.Millisecond}
+			lan := &simlan.LAN{Delay: time.Millisecond}
 			began := time.Now()
-			lan.begin(func(number int) bool { return number > first && time.Since(began) < heartbeat })
+			lan.Begin(func(number int) bool { return number > first && time.Since(began) < heartbeat })
 			a, b := simPair(t, lan)
-			lan.begin(loseFirst)
+			lan.Begin(loseFirst)
 			a.Send(awaited(note(alice, bob, 1)))
 			receiveNote(t, b, 1)
 		})
@@ -172,10 +173,10 @@ func TestAwaitedMessagesArriveOnceAndEntriesInOrder(t *testing.T) {
 	const each = 50
 	for seed := range uint64(30) {
 		testenv.Bubble(t, func(t *testing.T) {
-			lan := &simLAN{delay: time.Duration(1+seed%10) * time.Millisecond}
+			lan := &simlan.LAN{Delay: time.Duration(1+seed%10) * time.Millisecond}
 			a, b := simPair(t, lan)
 			losses := rand.New(rand.NewPCG(seed, 1))
-			lan.begin(func(int) bool { return losses.IntN(5) == 0 })
+			lan.Begin(func(int) bool { return losses.IntN(5) == 0 })
 			random := rand.New(rand.NewPCG(seed, 2))
 			for i := range uint64(each) {
 				a.Send(awaited(large(alice, bob, 1+random.IntN(3*maxPlain/2), i+1)))
@@ -208,9 +209,9 @@ func TestAwaitedMessagesArriveOnceAndEntriesInOrder(t *testing.T) {
 func TestCongestedLinkStillCarriesItsLoad(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		const messages = 1000
-		lan := &simLAN{delay: time.Millisecond}
+		lan := &simlan.LAN{Delay: time.Millisecond}
 		a, b := simPair(t, lan)
-		lan.slowDown(17 * time.Millisecond)
+		lan.SlowDown(17 * time.Millisecond)
 		arrived := 0
 		wait := func(d time.Duration) {
 			for time.Sleep(d); len(b.received) > 0; arrived++ {
@@ -234,7 +235,7 @@ func TestCongestedLinkStillCarriesItsLoad(t *testing.T) {
 // A tunnel drops long packets. The post must not block its lane for good.
 func TestShortMessagesKeepNoStuckPostAlive(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
-		a, _ := simPair(t, &simLAN{delay: time.Millisecond, longest: 1000})
+		a, _ := simPair(t, &simlan.LAN{Delay: time.Millisecond, Longest: 1000})
 		receipt := a.PostWithReceipt(bob, nil, make([]byte, 5000))
 		for i := range uint64(2 * flowTimeout / heartbeat) {
 			a.Send(awaited(note(alice, bob, i)))
@@ -257,12 +258,12 @@ func TestSlowSpellIsForgotten(t *testing.T) {
 		},
 	} {
 		testenv.Bubble(t, func(t *testing.T) {
-			c := newSimCluster(t, &simLAN{delay: time.Millisecond}, fastFlush)
-			c.slowDown(30 * time.Millisecond)
+			c := newSimCluster(t, &simlan.LAN{Delay: time.Millisecond}, fastFlush)
+			c.SlowDown(30 * time.Millisecond)
 			for range 5 {
 				c.write(1, 64)
 			}
-			c.slowDown(0)
+			c.SlowDown(0)
 			afterwards(c)
 			loseEachPacket(c, "a write "+name, simCalls["write at a follower"])
 		})
@@ -273,9 +274,9 @@ func TestNoCallStallsUnderSteadyLoss(t *testing.T) {
 	testenv.Slow(t)
 	for seed := range uint64(3) {
 		testenv.Bubble(t, func(t *testing.T) {
-			c := newSimCluster(t, &simLAN{delay: time.Millisecond}, fastFlush)
+			c := newSimCluster(t, &simlan.LAN{Delay: time.Millisecond}, fastFlush)
 			losses := rand.New(rand.NewPCG(seed, 1))
-			c.begin(func(int) bool { return losses.IntN(10) == 0 })
+			c.Begin(func(int) bool { return losses.IntN(10) == 0 })
 			for range 50 {
 				for name, call := range simCalls {
 					began := time.Now()
@@ -292,9 +293,9 @@ func TestNoCallStallsUnderSteadyLoss(t *testing.T) {
 
 func TestSilentDeviceGetsNoRepetitionsUntilItReturns(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
-		lan := &simLAN{delay: time.Millisecond}
+		lan := &simlan.LAN{Delay: time.Millisecond}
 		a, b := simPair(t, lan)
-		lan.begin(func(int) bool { return true })
+		lan.Begin(func(int) bool { return true })
 		for i := range uint64(3) {
 			a.Send(awaited(note(alice, bob, i)))
 			time.Sleep(2 * flowTimeout)
@@ -302,10 +303,10 @@ func TestSilentDeviceGetsNoRepetitionsUntilItReturns(t *testing.T) {
 		if repeated := a.Stats().Dropped[string(dropUnacknowledged)]; repeated != 1 {
 			t.Errorf("%d messages were repeated, want only the first", repeated)
 		}
-		lan.begin(nil)
+		lan.Begin(nil)
 		b.Send(note(bob, alice, 1))
 		receiveNote(t, a, 1)
-		lan.begin(loseFirst)
+		lan.Begin(loseFirst)
 		a.Send(awaited(note(alice, bob, 9)))
 		receiveNote(t, b, 9)
 	})

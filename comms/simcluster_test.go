@@ -9,14 +9,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/simlan"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/rafttest/memory"
 	"github.com/edgeraft/edgeraft/raft/server"
 )
 
-// simCluster is three real servers with the default timing, each with a real Comms, on a simLAN.
+// simCluster is three real servers with the default timing, each with a real Comms, on a simulated network.
 type simCluster struct {
-	*simLAN
+	*simlan.LAN
 	t       *testing.T
 	members []*simMember // the first one founds the cluster, and leads
 }
@@ -65,26 +66,26 @@ func (l *slowLog) Save(s raft.Save) error {
 }
 
 // simComms connects device i of testIDs.
-func simComms(t *testing.T, lan *simLAN, i int) *Comms {
+func simComms(t *testing.T, lan *simlan.LAN, i int) *Comms {
 	t.Helper()
 	c, err := New(Config{
 		Key: privateKey(testIDs[i]), Boot: 1, Cluster: "test", Invitation: testKey.Text(),
-		AnswerTimeout: testWait, Links: []Link{lan.plug(testIDs[i])},
+		AnswerTimeout: testWait, Links: []Link{lan.Plug(i, testIDs[i])},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
 	for k, id := range testIDs {
-		c.AddAddresses(id, []netip.AddrPort{simAddr(k)})
+		c.AddAddresses(id, []netip.AddrPort{simlan.Addr(k)})
 	}
 	return c
 }
 
 // newSimCluster returns a cluster that has done some writes.
-func newSimCluster(t *testing.T, lan *simLAN, flush time.Duration) *simCluster {
+func newSimCluster(t *testing.T, lan *simlan.LAN, flush time.Duration) *simCluster {
 	t.Helper()
-	c := &simCluster{simLAN: lan, t: t}
+	c := &simCluster{LAN: lan, t: t}
 	for i := range testIDs {
 		c.start(i, flush)
 	}
@@ -99,7 +100,7 @@ func newSimCluster(t *testing.T, lan *simLAN, flush time.Duration) *simCluster {
 }
 
 func (c *simCluster) start(i int, flush time.Duration) {
-	m := &simMember{comms: simComms(c.t, c.simLAN, i), app: &watchedApp{changed: sync.NewCond(new(sync.Mutex))}}
+	m := &simMember{comms: simComms(c.t, c.LAN, i), app: &watchedApp{changed: sync.NewCond(new(sync.Mutex))}}
 	parts := server.Parts{Comms: m.comms, Log: &slowLog{flush: flush}, App: m.app}
 	core := raft.Config{ID: testIDs[i], Boot: 1, Random: func(n int) int { return n * i / len(testIDs) }}
 	var err error
@@ -148,7 +149,7 @@ func (c *simCluster) write(at, size int) {
 // rest lets the cluster be idle for a while, and returns shortly after a heartbeat. It postpones the probes
 // of links, so only a call sends packets before the next heartbeat.
 func (c *simCluster) rest() {
-	c.begin(nil)
+	c.Begin(nil)
 	time.Sleep(2 * flowTimeout)
 	for _, m := range c.members {
 		m.comms.mu.Lock()
@@ -161,7 +162,7 @@ func (c *simCluster) rest() {
 		time.Sleep(5 * time.Millisecond)
 		synctest.Wait()
 	}
-	time.Sleep(c.delay + time.Millisecond)
+	time.Sleep(c.Delay + time.Millisecond)
 	synctest.Wait()
 }
 
@@ -169,10 +170,10 @@ func (c *simCluster) rest() {
 // that follow the end of the call.
 func (c *simCluster) measure(lost int, call func(*simCluster)) (took time.Duration, packets int) {
 	c.rest()
-	c.begin(func(number int) bool { return number == lost })
+	c.Begin(func(number int) bool { return number == lost })
 	began := time.Now()
 	call(c)
 	took = time.Since(began)
 	time.Sleep(150 * time.Millisecond)
-	return took, c.count()
+	return took, c.Count()
 }
