@@ -58,6 +58,13 @@ func newDisk(f *os.File, opt Options) *disk {
 // write. Tests use it to record operations and to make them fail.
 type tap func(op operation, off int64, n int) error
 
+// Tapped returns the options for a simulated disk. before is called before each "write", "sync", "grow" and "commit"
+// of a transaction, the first and the third with offset and length. Its error is that of the operation.
+func (o Options) Tapped(before func(op string, off int64, n int) error) Options {
+	o.tap = func(op operation, off int64, n int) error { return before(string(op), off, n) }
+	return o
+}
+
 func (t tap) asked(op operation, off int64, n int) error {
 	if t == nil {
 		return nil

@@ -37,6 +37,8 @@ type agent struct {
 	founded bool           // it had a cluster
 	program *Program       // the program that contains this agent, or nil
 
+	platform Platform
+
 	keepsInvitation bool // the key file was only a copy at the start
 
 	inMemory  bool // the data directory lies in memory
@@ -81,6 +83,7 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	cfg := o.config
 	a := &agent{
 		cfg: cfg, log: logger, started: time.Now(), db: db, opened: opened, program: o.program, forgotten: o.forgotten,
+		platform: o.platform,
 		blank:    boltlog.Blank(opened.Stored),
 		founded:  !opened.Stored.State.Cluster.IsZero(),
 		watchers: app.NewHistory(cfg.Limits.WatchHistoryBytes),
@@ -96,7 +99,7 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	a.lessor = lock.NewLessor(&a.app.locks.State, opened.Identity.ID)
 	a.absence = &absenceTask{agent: a}
 	a.lessor.Gone = a.absence.gone
-	a.locks = lock.NewAgent(&a.app.locks.State, lockNode{a}, opened.Identity.ID, osBoot(), cfg.Timing.Election)
+	a.locks = lock.NewAgent(&a.app.locks.State, lockNode{a}, opened.Identity.ID, o.platform.Boot, cfg.Timing.Election)
 	a.services = newServices(a)
 	a.socket = app.New(app.Config{
 		Node: a, Store: a.store, Locks: a.locks, History: a.watchers, Events: a.events, Log: logger,

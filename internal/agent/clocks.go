@@ -16,7 +16,7 @@ import (
 // newClocks names the clock after the device and its boot, so deadlines outlast a restart of the agent.
 // Without a boot ID, each start has a clock of its own.
 func newClocks(a *agent) *stamp.Keeper {
-	sum := sha256.Sum256(fmt.Append(nil, a.opened.Identity.ID, cmp.Or(osBoot(), rand.Uint64())))
+	sum := sha256.Sum256(fmt.Append(nil, a.opened.Identity.ID, cmp.Or(a.platform.Boot, rand.Uint64())))
 	own := stamp.Clock(binary.BigEndian.Uint64(sum[:]) | 1)
 	now := func() raft.Time { return raft.Time(clock.Uptime().Milliseconds()) }
 	return stamp.NewKeeper(own, now, clockPeers{a})

@@ -128,6 +128,7 @@ func (t *deviceTask) stop(ctx context.Context) error {
 // device has the parts of an agent that need the invitation.
 type device struct {
 	cfg       config.Config
+	platform  Platform
 	log       *slog.Logger
 	self      raft.NodeID
 	replaces  []raft.NodeID   // the IDs that this device had before it lost its storage
@@ -160,7 +161,7 @@ type device struct {
 
 func (a *agent) newDevice(inFile seal.Key) (*device, error) {
 	id := a.opened.Identity
-	d := &device{cfg: a.cfg, log: a.log, self: id.ID, replaces: id.Replaces, started: time.Now(), judge: a.health.changed}
+	d := &device{cfg: a.cfg, platform: a.platform, log: a.log, self: id.ID, replaces: id.Replaces, started: time.Now(), judge: a.health.changed}
 	if a.volatile {
 		d.forgotten = a.forgotten
 	}

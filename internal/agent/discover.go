@@ -25,7 +25,7 @@ func (t *discoveryTask) run(ctx context.Context) error {
 	case d.comms.udp == nil:
 		return nil
 	case d.cfg.Discovery == config.DiscoveryOff:
-		for changed := discovery.Watch(ctx); ; {
+		for changed := d.platform.WatchAddresses(ctx); ; {
 			select {
 			case <-changed:
 				t.moved(ctx)

@@ -69,7 +69,8 @@ func (p *Program) Run(ctx context.Context) error {
 	if err := p.storeFirstKey(); err != nil {
 		return fmt.Errorf("start the agent: %w", err)
 	}
-	return p.runAndExplain(func() error { return runAgents(ctx, options{config: p.cfg, stderr: p.log, program: p}) })
+	o := options{config: p.cfg, platform: thisPlatform(), stderr: p.log, program: p}
+	return p.runAndExplain(func() error { return runAgents(ctx, o) })
 }
 
 // begin makes an agent the newest one, and founds a cluster if the program wants that. Then it watches the

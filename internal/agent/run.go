@@ -7,7 +7,6 @@ import (
 	"io"
 	"path/filepath"
 
-	"github.com/edgeraft/edgeraft/app"
 	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/grants"
@@ -19,11 +18,12 @@ const socketGroup = "edgeraft"
 
 // options say how to run an agent.
 type options struct {
-	config  config.Config
-	grants  grants.Store
-	stderr  io.Writer
-	env     map[string]string
-	program *Program // the program that contains the agent, or nil
+	config   config.Config
+	platform Platform
+	grants   grants.Store
+	stderr   io.Writer
+	env      map[string]string
+	program  *Program // the program that contains the agent, or nil
 	// These are set by runAgents.
 	shared    bool // the last agent ended with errRenew
 	forgotten *forgottenBoots
@@ -37,7 +37,7 @@ func Run(ctx context.Context, cfg config.Config, store grants.Store, stderr io.W
 		return fmt.Errorf("start the agent: %w", err)
 	}
 	setRuntime()
-	err := runAgents(ctx, options{config: cfg, grants: store, stderr: stderr, env: env})
+	err := runAgents(ctx, options{config: cfg, platform: thisPlatform(), grants: store, stderr: stderr, env: env})
 	if err == nil {
 		ended()
 	}
@@ -72,14 +72,14 @@ func runAgentOnce(ctx context.Context, o options) (err error) {
 	if err := refuseCopy(ctx, cfg.DataDir); err != nil {
 		return fmt.Errorf("start the agent: %w", err)
 	}
-	opt := storageOptions(cfg, o.shared)
+	opt := o.platform.LogOptions(storageOptions(cfg, o.shared))
 	opt.AfterBoot = o.forgotten.last()
 	db, opened, err := upgrade{cfg, logger}.open(func() (*boltlog.Log, boltlog.Opened, error) { return openStorage(cfg, opt, logger) })
 	if err != nil {
 		return fmt.Errorf("start the agent: %w", explainStorage(err, cfg.DataDir))
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	socket, err := app.Listen(cfg.Socket, socketGroup)
+	socket, err := o.platform.Listen(cfg.Socket, socketGroup)
 	if err != nil {
 		return fmt.Errorf("start the agent: %w", err)
 	}

@@ -31,7 +31,7 @@ func stuckAgent(t *testing.T, invited bool) *agent {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { db.Close() })
-	return newAgent(options{config: cfg}, logger, db, opened)
+	return newAgent(options{config: cfg, platform: thisPlatform()}, logger, db, opened)
 }
 
 // TestCallsWaitForTheStart uses the clock of synctest, which moves only while the call is blocked.

@@ -13,15 +13,14 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/pace"
 	"github.com/edgeraft/edgeraft/internal/sys/resolve"
 	"github.com/edgeraft/edgeraft/mqttcomms"
-	"github.com/edgeraft/edgeraft/udpcomms"
 )
 
 // transports connects this device with the others.
 type transports struct {
 	*comms.Comms
-	udp   *udpcomms.Link  // nil if UDP is not configured
-	mqtt  *mqttcomms.Link // nil if MQTT is not configured
-	hints chan hint       // at most maxHints
+	udp   UDPLink   // nil if UDP is not configured
+	mqtt  MQTTLink  // nil if MQTT is not configured
+	hints chan hint // at most maxHints
 	pace  pace.Pace
 }
 
@@ -34,14 +33,11 @@ func (d *device) openTransports(id boltlog.Identity, invitation seal.Key) (*tran
 		var err error
 		switch name {
 		case config.TransportUDP:
-			if t.udp, err = udpcomms.Listen(cfg.UDP.Listen); err == nil {
+			if t.udp, err = d.platform.OpenUDP(cfg.UDP); err == nil {
 				links = append(links, t.udp)
 			}
-			if err == nil && !cfg.UDP.Batches {
-				t.udp.DisableBatches()
-			}
 		case config.TransportMQTT:
-			t.mqtt, err = mqttcomms.New(mqttcomms.Config{
+			t.mqtt, err = d.platform.OpenMQTT(mqttcomms.Config{
 				Cluster: cfg.Cluster, Self: id.ID, Access: cfg.MQTT.Access,
 				KeepAlive: cfg.KeepAlive(), Expiry: cfg.Timing.Election, Heartbeat: cfg.Timing.Heartbeat,
 				Found: t.hint(true), Logger: d.log,

@@ -84,7 +84,7 @@ func serve(t *testing.T, cfg config.Config) served {
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
-		if err := runAgents(ctx, options{config: cfg, stderr: t.Output()}); err != nil {
+		if err := runAgents(ctx, options{config: cfg, platform: thisPlatform(), stderr: t.Output()}); err != nil {
 			t.Error(err)
 		}
 	})
