@@ -26,6 +26,8 @@ type Log struct {
 	disk   *disk
 	failed error // the first error of a save, final
 	closed bool
+	// closing guards closed together with mu, for work on other files that need not wait for a save.
+	closing sync.Mutex
 
 	first, last raft.Index // first and last entry of the log; last is first-1 if the log is empty
 	state       raft.HardState
@@ -219,7 +221,9 @@ func (l *Log) Close() error {
 	if l.closed {
 		return nil
 	}
+	l.closing.Lock()
 	l.closed = true
+	l.closing.Unlock()
 	if err := errors.Join(l.writeEndMarker(), l.detach(l.failed), filelock.Close(l.lock)); err != nil {
 		return fmt.Errorf("close the log: %w", err)
 	}
