@@ -1,0 +1,91 @@
+package agentsim
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/sys/release"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "the first seed")
+	seeds     = flag.Uint64("seeds", 20, "the number of seeds")
+	showAll   = flag.Bool("history", false, "also print the history of a seed that passes")
+)
+
+const (
+	rounds         = 4
+	faultsPerRound = 12
+)
+
+func TestWholeAgents(t *testing.T) {
+	testenv.Slow(t)
+	var mu sync.Mutex
+	total := counts{}
+	t.Run("seed", func(t *testing.T) {
+		for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+			t.Run(fmt.Sprint(seed), func(t *testing.T) {
+				t.Parallel()
+				counted := runSeed(t, seed)
+				mu.Lock()
+				defer mu.Unlock()
+				for name, n := range counted {
+					total[name] += n
+				}
+			})
+		}
+	})
+	t.Logf("%d seeds:\n%v", *seeds, total)
+}
+
+func runSeed(t *testing.T, seed uint64) counts {
+	dir := memoryDir(t)
+	var w *world
+	testenv.BubbleAt(t, release.Time, 24*time.Hour, func(*testing.T) {
+		w = newWorld(seed, dir)
+		defer w.end()
+		w.play()
+	})
+	if err := w.keys.Check(); err != nil { // its timeout needs the real clock
+		w.violations = append(w.violations, err.Error())
+	}
+	if w.failed() || *showAll {
+		t.Logf("the history:\n%s", &w.text)
+	}
+	if w.failed() {
+		t.Errorf("seed %d:\n%s", seed, strings.Join(w.violations, "\n"))
+	}
+	return w.counts
+}
+
+func (w *world) play() {
+	w.operator.found()
+	for round := 0; round < rounds && !w.failed(); round++ {
+		w.note("ROUND %d", round)
+		endPrograms := w.startPrograms(round)
+		for range faultsPerRound {
+			time.Sleep(w.dice.upTo(oneOf(w.dice, time.Second, w.stretch(2*time.Second), 2*w.election())))
+			w.strike()
+		}
+		endPrograms()
+		w.operator.done.Wait()
+		w.rest()
+	}
+	w.converge()
+}
+
+// memoryDir prefers a folder in memory, because the time of a real flush would be wasted.
+func memoryDir(t *testing.T) string {
+	dir, err := os.MkdirTemp("/dev/shm", "edgeraft-agentsim-")
+	if err != nil {
+		return t.TempDir()
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return dir
+}
