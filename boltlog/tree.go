@@ -2,6 +2,7 @@ package boltlog
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"hash/fnv"
 	"io"
@@ -33,6 +34,9 @@ const (
 // bucket, in the order of their names. It checks every page itself, and does not
 // use bbolt: with a wrong length or page number, bbolt reads outside its memory
 // map or panics in its own goroutine, and both kill the process.
+//
+// Damage does not end the walk: visit gets all values that can still be reached,
+// and the error tells the first damage.
 func readTree(f io.ReaderAt, size int64, visit func(bucket []byte, e element)) error {
 	if size < 2*pageSize {
 		return fmt.Errorf("%w: it has only %d bytes", ErrDamaged, size)
@@ -44,11 +48,13 @@ func readTree(f io.ReaderAt, size int64, visit func(bucket []byte, e element)) e
 	if m.pageSize != pageSize || m.freelist != boltNoFreelist {
 		return fmt.Errorf("%w: it was written with other settings than the agent's", ErrDamaged)
 	}
-	if m.pages > uint64(size)/pageSize {
+	pages := min(m.pages, uint64(size)/pageSize)
+	w := walker{f: f, seen: make([]bool, pages), visit: visit}
+	err = w.tree(m.root, 0, span{})
+	if pages < m.pages {
 		return fmt.Errorf("%w: it is cut off: %d bytes of %d pages", ErrDamaged, size, m.pages)
 	}
-	w := walker{f: f, seen: make([]bool, m.pages), visit: visit}
-	if err := w.tree(m.root, 0, span{}); err != nil {
+	if err != nil {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	return nil
@@ -122,7 +128,7 @@ func (w *walker) tree(id uint64, depth int, s span) error {
 	}
 	elements, err := parse(page, s)
 	if err != nil {
-		return fmt.Errorf("page %d: %w", id, err)
+		err = fmt.Errorf("page %d: %w", id, err)
 	}
 	for i, e := range elements {
 		e.at += int64(id) * pageSize
@@ -132,17 +138,14 @@ func (w *walker) tree(id uint64, depth int, s span) error {
 			if i+1 < len(elements) {
 				child.to = elements[i+1].key
 			}
-			err = w.tree(e.child, depth+1, child)
+			err = cmp.Or(err, w.tree(e.child, depth+1, child))
 		case e.bucket:
-			err = w.bucket(e, depth+1)
+			err = cmp.Or(err, w.bucket(e, depth+1))
 		default:
 			w.visit(s.bucket, e)
 		}
-		if err != nil {
-			return err
-		}
 	}
-	return nil
+	return err
 }
 
 // bucket reads a bucket. A bucket is a tree, or, if it is small, a page inside its
@@ -201,8 +204,9 @@ type element struct {
 	at         int64 // offset of the value in the file; unknown in an inline bucket
 }
 
-// parse checks the elements of a page and returns them.
-func parse(page []byte, s span) ([]element, error) {
+// parse checks the elements of a page. It returns the sound ones, and the error of
+// the first other one.
+func parse(page []byte, s span) (elements []element, err error) {
 	kind, count := order.Uint16(page[8:]), int(order.Uint16(page[10:]))
 	if kind != branchPage && kind != leafPage || kind == branchPage && count == 0 {
 		return nil, fmt.Errorf("%d elements of kind %d", count, kind)
@@ -211,32 +215,39 @@ func parse(page []byte, s span) ([]element, error) {
 	if data > len(page) {
 		return nil, fmt.Errorf("%d elements do not fit", count)
 	}
-	elements := make([]element, count)
+	elements = make([]element, 0, count)
 	last := s.from
-	for i := range elements {
+	for i := range count {
+		var e element
 		at := headerLen + i*elementLen
 		b := page[at:]
 		var pos, keyLen, valueLen, flags uint32
 		if kind == branchPage {
-			pos, keyLen, elements[i].child = order.Uint32(b), order.Uint32(b[4:]), order.Uint64(b[8:])
+			pos, keyLen, e.child = order.Uint32(b), order.Uint32(b[4:]), order.Uint64(b[8:])
 		} else {
 			flags, pos, keyLen, valueLen = order.Uint32(b), order.Uint32(b[4:]), order.Uint32(b[8:]), order.Uint32(b[12:])
 		}
 		start := uint64(at) + uint64(pos)
 		end := start + uint64(keyLen) + uint64(valueLen)
 		if start < uint64(data) || end > uint64(len(page)) || keyLen == 0 {
-			return nil, fmt.Errorf("element %d lies outside", i)
+			err = cmp.Or(err, fmt.Errorf("element %d lies outside", i))
+			continue
 		}
-		elements[i].bucket = flags == bucketValue
-		if kind == branchPage && elements[i].child == 0 || kind == leafPage && elements[i].bucket != (s.bucket == nil || string(s.bucket) == oldBucketChunks) || flags > bucketValue {
-			return nil, fmt.Errorf("element %d is of another kind", i)
+		e.bucket = flags == bucketValue
+		if kind == branchPage && e.child == 0 || kind == leafPage && e.bucket != (s.bucket == nil || string(s.bucket) == oldBucketChunks) || flags > bucketValue {
+			err = cmp.Or(err, fmt.Errorf("element %d is of another kind", i))
+			continue
 		}
 		key := page[start : start+uint64(keyLen)]
 		if c := bytes.Compare(last, key); last != nil && (c > 0 || c == 0 && i > 0) || s.to != nil && bytes.Compare(key, s.to) >= 0 {
-			return nil, fmt.Errorf("element %d is out of order", i)
+			err = cmp.Or(err, fmt.Errorf("element %d is out of order", i))
+			continue
 		}
-		last, elements[i].key, elements[i].value = key, key, page[start+uint64(keyLen):end]
-		elements[i].at = int64(start) + int64(keyLen)
+		last = key
+		e.key = key
+		e.value = page[start+uint64(keyLen) : end]
+		e.at = int64(start) + int64(keyLen)
+		elements = append(elements, e)
 	}
-	return elements, nil
+	return elements, err
 }

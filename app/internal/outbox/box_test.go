@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -11,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+
+	bolt "go.etcd.io/bbolt"
 
 	"github.com/edgeraft/edgeraft/boltlog"
 )
@@ -210,5 +213,114 @@ func TestDamageIsReportedAndTheRestIsKept(t *testing.T) {
 		if got := len(jobsOf(t, open(t, contentOf(t, b)))); got != left+1 {
 			t.Errorf("damage %d: %d jobs after a restart, want %d", i, got, left+1)
 		}
+	}
+}
+
+// pagesInUse asks bbolt for the kind of each page of the newest commit. An overflow page has the kind "overflow".
+func pagesInUse(t *testing.T, b *Box) map[int]string {
+	kinds := map[int]string{}
+	must(t, b.view(func(tx *bolt.Tx) error {
+		for id := 0; ; id++ {
+			page, err := tx.Page(id)
+			if page == nil {
+				return err
+			}
+			if page.Type == "free" {
+				continue
+			}
+			kinds[id] = page.Type
+			if id == int(tx.Cursor().Bucket().Root()) {
+				kinds[id] = "root"
+			}
+			for range page.OverflowCount {
+				id++
+				kinds[id] = "overflow"
+			}
+		}
+	}))
+	return kinds
+}
+
+func TestADamagedPageCostsOnlyItsJobs(t *testing.T) {
+	t.Parallel()
+	const small, large = 200, 6
+	whole := open(t, nil)
+	for i := range small + large {
+		text := fmt.Sprintf("job %03d ", i)
+		p := putOf(text)
+		if i >= small {
+			p.Command = bytes.Repeat(p.Command, pageSize/len(text))
+		}
+		whole.arrivals = append(whole.arrivals, &arrival{Put: p})
+	}
+	must(t, whole.Add(putOf("the last")))
+	must(t, whole.Add(putOf("the newest commit")))
+	content := contentOf(t, whole)
+	jobs := jobsOf(t, whole)
+	kinds := pagesInUse(t, whole)
+
+	// A job lies in the pages of its record, and is found through the first page of its leaf.
+	hit := map[int]int{}
+	for _, j := range jobs {
+		key := jobKey(j.Queue, j.Number)
+		value, err := encode(key, j)
+		must(t, err)
+		record := append(key, value...)
+		at := -1
+		for at < 0 || kinds[at/pageSize] == "" { // free pages have older copies
+			at += 1 + bytes.Index(content[at+1:], record)
+		}
+		leaf := at / pageSize
+		for kinds[leaf] == "overflow" {
+			leaf--
+		}
+		hit[leaf]++
+		for id := max(at/pageSize, leaf+1); id <= (at+len(record)-1)/pageSize; id++ {
+			hit[id]++
+		}
+	}
+
+	seen := map[string]int{}
+	for id, kind := range kinds {
+		damaged := bytes.Clone(content)
+		clear(damaged[id*pageSize:][:pageSize])
+		b := open(t, damaged)
+		must(t, b.State().Failure)
+		lost := len(jobs) - len(jobsOf(t, b))
+		seen[kind]++
+		t.Logf("page %d (%s): %d of %d jobs are lost", id, kind, lost, len(jobs))
+		switch kind {
+		case "leaf", "overflow":
+			if lost != hit[id] {
+				t.Errorf("page %d (%s) has %d jobs, but %d are lost", id, kind, hit[id], lost)
+			}
+		case "meta":
+			if lost > 1 {
+				t.Errorf("page %d costs %d jobs, more than the newest commit has", id, lost)
+			}
+			continue // it looks like a power cut
+		}
+		if lost > 0 && b.Damaged() == "" {
+			t.Errorf("page %d (%s): %d jobs are lost without a report", id, kind, lost)
+		}
+	}
+	if len(seen) != 5 {
+		t.Errorf("the file lacks a kind of page: %v", seen)
+	}
+}
+
+func TestACutOffFileKeepsTheJobsBeforeTheCut(t *testing.T) {
+	t.Parallel()
+	whole := open(t, nil)
+	addMany(t, whole, 200)
+	must(t, whole.Add(putOf("frees pages for the next root")))
+	large := putOf("large")
+	large.Command = make([]byte, 8*pageSize)
+	must(t, whole.Add(large)) // only its leaf is too large for the free pages
+	kinds := pagesInUse(t, whole)
+	last := slices.Max(slices.Collect(maps.Keys(kinds)))
+	b := open(t, contentOf(t, whole)[:last*pageSize])
+	if got := len(jobsOf(t, b)); got < 150 || b.Damaged() == "" {
+		t.Errorf("without the last page (%s), %d jobs are left beside %q", kinds[last], got, b.Damaged())
 	}
 }
