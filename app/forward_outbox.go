@@ -14,8 +14,15 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// maxBatchBytes lets a batch pass a slow link within callTimeout.
-const maxBatchBytes = 32 << 10
+const (
+	// maxBatchBytes lets a batch pass a slow link within callTimeout.
+	maxBatchBytes = 32 << 10
+	// outboxPause is the shortest time between two rounds that move nothing.
+	outboxPause = 2 * time.Second
+	// refusedPause is how long refused jobs wait while the state of the cluster stays the same. Each round costs
+	// packets, and most refusals end only with a new entry.
+	refusedPause = time.Minute
+)
 
 var errNoQuorumHeard = fmt.Errorf("this device reaches no quorum: %w", raft.ErrNoLeader)
 
@@ -23,15 +30,19 @@ var errNoQuorumHeard = fmt.Errorf("this device reaches no quorum: %w", raft.ErrN
 type forwarder struct {
 	*Server
 	attempts map[string]outbox.Attempts // for each line
+
+	// The cluster has refused all lines at the index refusedAt, and will probably do so until refusedUntil.
+	refusedAt    raft.Index
+	refusedUntil time.Time
 }
 
 // forwardOutbox runs until ctx ends.
 func (s *Server) forwardOutbox(ctx context.Context) {
 	f := forwarder{Server: s}
 	for s.outbox != nil && ctx.Err() == nil {
-		retry := time.After(s.LeaderSilence) // a round that has waited for a leader needs no further pause
+		retry := time.After(outboxPause) // a round that has waited for a leader needs no further pause
 		lines := s.outbox.State().Lines
-		moved := len(lines) > 0 && f.round(ctx, lines)
+		moved := len(lines) > 0 && !f.isStillRefused() && f.round(ctx, lines)
 		clean := s.outbox.Sweep()
 		if moved {
 			continue
@@ -42,9 +53,15 @@ func (s *Server) forwardOutbox(ctx context.Context) {
 		select {
 		case <-retry:
 		case <-s.outbox.Begun:
+			f.refusedUntil = time.Time{}
 		case <-ctx.Done():
 		}
 	}
+}
+
+// isStillRefused goes by the state of this device, and sends nothing.
+func (f *forwarder) isStillRefused() bool {
+	return f.Store.Applied() == f.refusedAt && time.Now().Before(f.refusedUntil)
 }
 
 func (s *Server) closeOutbox() {
@@ -58,7 +75,11 @@ func (s *Server) closeOutbox() {
 
 // round gives each line one proposal, so that none holds up another. It reports whether any has moved.
 func (f *forwarder) round(ctx context.Context, lines []outbox.Line) (moved bool) {
-	unconfirmed := f.confirm(ctx) // a plan needs the keys that the cluster has now
+	reading, cancel := context.WithTimeout(ctx, callTimeout) // the patience of confirm grows with the heartbeat
+	unconfirmed := f.confirm(reading)                        // a plan needs the keys that the cluster has now
+	cancel()
+	f.refusedAt = f.Store.Applied()
+	f.refusedUntil = time.Now().Add(refusedPause)
 	before := f.attempts
 	f.attempts = make(map[string]outbox.Attempts, len(lines))
 	for _, line := range lines {
@@ -70,6 +91,9 @@ func (f *forwarder) round(ctx context.Context, lines []outbox.Line) (moved bool)
 		f.attempts[line.Queue] = attempts
 		if err != nil {
 			f.outbox.Stalled(line.Queue, obstacleOf(err))
+		}
+		if err == nil || unconfirmed != nil || errors.Is(obstacleOf(err), errNoQuorumHeard) {
+			f.refusedUntil = time.Time{}
 		}
 		moved = moved || err == nil
 	}

@@ -15,6 +15,9 @@ import (
 // levelRetry is the longest pause after a member was too old for a level, or was off.
 const levelRetry = time.Minute
 
+// returnPoll is the pause between two looks for an absent member. Jobs in the outbox may wait for its return.
+const returnPoll = 2 * time.Second
+
 // levelWait is how long a call waits for a level that it can do without.
 const levelWait = 500 * time.Millisecond
 
@@ -98,13 +101,13 @@ func (s *Server) raiseOnDemand(ctx context.Context, level int, demand <-chan str
 
 // pauseUntilReturn ends early when the last absent member is back. It returns false if ctx has ended.
 func (s *Server) pauseUntilReturn(ctx context.Context, wait time.Duration, wasShort bool) bool {
-	for ; wait > 0; wait -= s.LeaderSilence {
+	for ; wait > 0; wait -= returnPoll {
 		isShort := s.lacksMember(ctx)
 		if wasShort && !isShort {
 			break
 		}
 		wasShort = isShort
-		if !clock.Sleep(ctx, min(wait, s.LeaderSilence)) {
+		if !clock.Sleep(ctx, min(wait, returnPoll)) {
 			return false
 		}
 	}
