@@ -63,7 +63,7 @@ func (s *Server) storeCheckpoint(ctx context.Context, req *request) (any, error)
 	default:
 		upload := object.NewUpload(o.Name, o.Born, at.Number, s.Objects.Self, req.body)
 		// An upload that ends with its caller would keep all other checkpoints out for object.AbandonAfter.
-		uploading, cancel := context.WithTimeout(context.WithoutCancel(ctx), req.timeout)
+		uploading, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(req.timeout, maxCallTimeout))
 		defer cancel()
 		defer context.AfterFunc(s.stopping, cancel)()
 		if err := s.uploadCheckpoint(uploading, o.Name, at.Number, upload, s.submitterFor(req)); err != nil {

@@ -33,6 +33,8 @@ const (
 
 	callTimeout    = 10 * time.Second // for the cluster, without ?timeout=
 	maxCallTimeout = 60 * time.Second // the largest ?timeout=
+	// maxHeaderTimeout replaces a longer api.HeaderTimeout. A call also ends when its caller disconnects.
+	maxHeaderTimeout = 24 * time.Hour
 	// writeTimeout is how long a caller may take to read an answer, or a watcher to read a batch of
 	// events. A slower caller is disconnected.
 	writeTimeout  = 10 * time.Second

@@ -66,6 +66,12 @@ func (req *request) readHead(e endpoint) error {
 			return badRequest("timeout=%s: give a duration such as 5s, of at most %v", text, maxCallTimeout)
 		}
 		req.timeout = d
+	} else if text := req.r.Header.Get(api.HeaderTimeout); text != "" && !e.exempt {
+		d, err := api.ParseDuration(text)
+		if err != nil || d <= 0 {
+			return badRequest("%s: %s: give a duration such as 3m", api.HeaderTimeout, text)
+		}
+		req.timeout = min(d, maxHeaderTimeout)
 	}
 	return nil
 }

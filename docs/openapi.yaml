@@ -931,7 +931,9 @@ components:
     timeout:
       name: timeout
       in: query
-      description: How long to wait for the cluster.
+      description: >-
+        How long to wait for the cluster: 10s by default, and at most 60s. Without this parameter, a call that is no stream
+        also takes the header `Edgeraft-Timeout`, for up to 24h.
       schema: {$ref: "#/components/schemas/Duration"}
     consistency:
       name: consistency

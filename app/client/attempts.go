@@ -30,7 +30,7 @@ func (c *Client) BeginJob(ctx context.Context, job api.Job) error {
 func (c *Client) WatchJob(ctx context.Context, job api.Job, wait time.Duration) error {
 	r := attemptCall(job, "watch")
 	r.query.Set("wait", wait.String())
-	_, _, err := c.read(ctx, r)
+	_, _, err := c.WithTimeout(0).read(ctx, r) // the agent adds the timeout to wait
 	return err
 }
 

@@ -15,7 +15,7 @@ type BackupOptions struct {
 	// Stale reads the state of this device without the cluster. It also works while the device is
 	// disconnected.
 	Stale bool
-	// Timeout is how long the agent waits for the cluster. 0 means the default of the agent.
+	// Timeout is how long the agent waits for the cluster. It may be 60 s at most. With 0, Backup waits like any other call.
 	Timeout time.Duration
 }
 

@@ -30,15 +30,16 @@ const (
 )
 
 // Client calls one agent. It is safe for concurrent use. Every method ends when its context ends.
-// Without a deadline in the context, only the agent's deadline applies (about 10 s for calls that
-// need the cluster).
+// A call that needs the cluster waits for it until a second before the deadline of the context, but at
+// least for the agent's default of 10 s. That default also applies without a deadline.
 type Client struct {
 	socket   string
 	http     *http.Client
 	key      Key       // sent with changes of the state; an empty Text means no key
 	firstTry time.Time // of the Retry that has made this copy
 	leaving  bool
-	fence    *Fence // sent with changes of keys; may be nil
+	timeout  time.Duration // of WithTimeout; 0: only the deadline of the context counts
+	fence    *Fence        // sent with changes of keys; may be nil
 
 	arrivals *arrivals
 }
@@ -125,6 +126,9 @@ func (c *Client) send(ctx context.Context, r call) (*http.Response, error) {
 		if c.key.Since > 0 {
 			req.Header.Set(api.HeaderKeySince, strconv.FormatUint(c.key.Since, 10))
 		}
+	}
+	if d := c.patience(ctx); d > agentTimeout {
+		req.Header.Set(api.HeaderTimeout, fmt.Sprintf("%dms", d.Milliseconds()))
 	}
 	if c.leaving {
 		req.Header.Set(api.HeaderLeaving, "true")

@@ -16,7 +16,7 @@ import (
 const (
 	retryFirst = 100 * time.Millisecond // the pause before the second try; each later pause is twice as long
 	retryMost  = 5 * time.Second        // the longest pause, unless the agent asks for a longer one
-	retryTries = 200                    // the largest number of tries
+	retryTries = 200                    // the largest number of tries, unless the context has a deadline
 )
 
 // Key is an idempotency key. Of all changes with the same key, one takes effect, and all get its
@@ -73,8 +73,9 @@ func (c *Client) Retry(ctx context.Context, key Key, change func(ctx context.Con
 			return err
 		}
 	}
-	keyed := c.WithKey(key)
+	keyed := c.WithKey(key).WithTimeout(0) // a new try also makes up for a proposal that was lost
 	keyed.firstTry = began
+	_, hasDeadline := ctx.Deadline()
 	var unknown error // the error of the last try that may have taken effect
 	var sent error    // the error of the last try that was sent
 	pause := retryFirst
@@ -92,7 +93,7 @@ func (c *Client) Retry(ctx context.Context, key Key, change func(ctx context.Con
 		} else {
 			sent = err
 		}
-		if !again || try == retryTries || !sleep(ctx, max(wait, pause/2)+mathrand.N(pause/2)) {
+		if !again || (try == retryTries && !hasDeadline) || !sleep(ctx, max(wait, pause/2)+mathrand.N(pause/2)) {
 			if earlier := cmp.Or(unknown, sent); earlier != nil && earlier != err {
 				return fmt.Errorf("%w; a later try: %v", earlier, err)
 			}

@@ -67,14 +67,15 @@ func (c *Client) AcquireLock(ctx context.Context, name string, opts AcquireOptio
 // RenewLock checks that the token still holds the lock. After a success, the caller owns the lock
 // for 80 % of the TTL, counted from the time just before the call. An error with the code
 // api.CodeLockLost is final. After any other error the state of the lock is unknown.
+// A renewal waits for 10 s at most, because a later answer would leave less of the TTL than a new call.
 func (c *Client) RenewLock(ctx context.Context, name string, token uint64) (api.Lock, error) {
-	return c.lock(ctx, name, "renew", url.Values{"token": {strconv.FormatUint(token, 10)}})
+	return c.WithTimeout(0).lock(ctx, name, "renew", url.Values{"token": {strconv.FormatUint(token, 10)}})
 }
 
 // RenewLockLate is RenewLock for a caller that may get the answer after 80 % of the TTL since its last renewal,
 // and has frozen its program by then. An agent of an earlier release answers with api.CodeBadRequest.
 func (c *Client) RenewLockLate(ctx context.Context, name string, token uint64) (api.Lock, error) {
-	return c.lock(ctx, name, "renew", url.Values{"token": {strconv.FormatUint(token, 10)}, "late": {"true"}})
+	return c.WithTimeout(0).lock(ctx, name, "renew", url.Values{"token": {strconv.FormatUint(token, 10)}, "late": {"true"}})
 }
 
 // ReleaseLock frees the lock. The caller's program must have ended before.

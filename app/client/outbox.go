@@ -11,9 +11,6 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
-// agentTimeout is the time that the agent gives a call without a timeout.
-const agentTimeout = 10 * time.Second
-
 // PutJobViaOutbox is PutJob, but also succeeds without a quorum. The answer then has Outbox instead of an ID: the job
 // is on this device's card, and the agent forwards it later. It repeats the call after a lost answer, so it needs no Retry.
 func (c *Client) PutJobViaOutbox(ctx context.Context, queue string, value []byte, opts JobOptions) (queued api.Queued, err error) {

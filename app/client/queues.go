@@ -91,7 +91,7 @@ func (c *Client) PutJob(ctx context.Context, queue string, value []byte, opts Jo
 // for up to a minute, and then returns nil. Most programs use Work of package held instead.
 func (c *Client) TakeJob(ctx context.Context, queue, lock string, token uint64, wait time.Duration) (*api.Job, error) {
 	query := Fence{Lock: lock, Token: token}.addTo(url.Values{"wait": {wait.String()}})
-	taken, err := ask[api.Taken](ctx, c, queueCall(queue, "take", query))
+	taken, err := ask[api.Taken](ctx, c.WithTimeout(0), queueCall(queue, "take", query)) // the agent adds the timeout to wait
 	return taken.Job, err
 }
 

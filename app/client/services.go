@@ -75,7 +75,7 @@ func (c *Client) UnpinLock(ctx context.Context, name string, pin uint64, force b
 // and a moment longer. The call returns when the lock changes, and otherwise after some seconds.
 // wrapper is a random number that tells the wrappers of one lock apart, and seq grows with each call.
 func (c *Client) ReportProgram(ctx context.Context, name string, wrapper, seq uint64, report api.ProgramReport) (api.Lock, error) {
-	return ask[api.Lock](ctx, c, call{
+	return ask[api.Lock](ctx, c.WithTimeout(0), call{
 		method: http.MethodPost, path: lockPath(name, "report"), query: url.Values{"wrapper": number(wrapper), "seq": number(seq)},
 		json: report, reads: true,
 	})

@@ -92,7 +92,7 @@ func (c *Client) Events(ctx context.Context, each func(api.ClusterEvent) error) 
 // stream calls each for every line of a stream.
 func stream[Event any](ctx context.Context, c *Client, path string, q url.Values, each func(Event) error) error {
 	r := call{method: http.MethodGet, path: path, query: q}
-	resp, err := c.send(ctx, r)
+	resp, err := c.WithTimeout(0).send(ctx, r) // the deadline is the end of the stream
 	if err != nil {
 		return err
 	}

@@ -64,8 +64,7 @@ const (
 func (s scope) agent() bool    { return s == scopeAgent || s == scopeSetup }
 func (s scope) settings() bool { return s == scopeLocal || s == scopeSetup }
 
-// defaultTimeout limits the wait for the agent. It is longer than the agent's own limits, so that the
-// answer of the agent explains a timeout.
+// defaultTimeout limits the wait for the agent and its cluster.
 const defaultTimeout = 30 * time.Second
 
 func (c *command) agentTimeout() time.Duration { return cmp.Or(c.timeout, defaultTimeout) }
@@ -78,10 +77,13 @@ type invocation struct {
 	args    []string // positional
 	json    bool
 	timeout time.Duration
-	from    config.Source
-	stdin   io.Reader
-	stdout  *checkedWriter
-	stderr  io.Writer
+	// patience is how long one call may wait for the cluster. It is 0, the agent's default, under a command's own
+	// default of --timeout, which allows for hours of work and not for a missing quorum.
+	patience time.Duration
+	from     config.Source
+	stdin    io.Reader
+	stdout   *checkedWriter
+	stderr   io.Writer
 
 	invitation *string // the deprecated argument of join
 }
@@ -125,6 +127,9 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	}
 	if err == nil {
 		err = inv.checkArgs()
+	}
+	if c.timeout == 0 || ifGiven(fs, "timeout", &inv.timeout) != nil {
+		inv.patience = inv.timeout
 	}
 	if err == nil {
 		err = act(ctx, inv)

@@ -95,13 +95,13 @@ type backupFile struct {
 	backup.Header
 }
 
-// backUp takes a backup. It has no time limit: the agent ends a call without progress.
+// backUp takes a backup. --timeout limits only the wait for the cluster: the agent ends a call without progress.
 func (inv *invocation) backUp(ctx context.Context, stale bool) ([]byte, backup.Header, error) {
 	agent, err := inv.agent()
 	if err != nil {
 		return nil, backup.Header{}, err
 	}
-	stream, _, err := agent.Backup(ctx, client.BackupOptions{Stale: stale})
+	stream, _, err := agent.WithTimeout(inv.patience).Backup(ctx, client.BackupOptions{Stale: stale})
 	if err != nil {
 		return nil, backup.Header{}, err
 	}
@@ -169,13 +169,13 @@ var restoreCommand = command{
 	},
 }
 
-// restore sends a backup. It has no time limit: the agent ends a call without progress.
+// restore sends a backup. --timeout limits each wait for the cluster: the agent ends a call without progress.
 func (inv *invocation) restore(ctx context.Context, data []byte) error {
 	agent, err := inv.agent()
 	if err != nil {
 		return err
 	}
-	restored, err := agent.Restore(ctx, bytes.NewReader(data), int64(len(data)))
+	restored, err := agent.WithTimeout(inv.patience).Restore(ctx, bytes.NewReader(data), int64(len(data)))
 	switch {
 	case errors.Is(err, client.ErrInterrupted):
 		return fmt.Errorf("%w; the state is either all of the backup or as it was: look, and restore again if need be", err)

@@ -30,7 +30,7 @@ func (inv *invocation) withCopies(ctx context.Context, do func(context.Context, 
 // withSaved is withCopies for a command that only needs saved states. Without a quorum it takes those of this device.
 func (inv *invocation) withSaved(ctx context.Context, do func(context.Context, *client.Client, []replica.DeviceCopy) error) error {
 	return inv.do(ctx, func(ctx context.Context, agent *client.Client) error {
-		copies, err := inv.findCopies(ctx, agent)
+		copies, err := inv.findCopies(ctx, agent.WithTimeout(0)) // a longer wait would leave no time for this device's states
 		if err == nil {
 			return do(ctx, agent, copies)
 		}
@@ -51,7 +51,7 @@ func (inv *invocation) withSaved(ctx context.Context, do func(context.Context, *
 const noQuorumText = "unknown without a quorum"
 
 func (inv *invocation) findCopies(ctx context.Context, agent *client.Client) ([]replica.DeviceCopy, error) {
-	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, inv.patience+20*time.Second)
 	defer cancel()
 	if s, err := inv.cluster(agent).Find(ctx, inv.args[0]); err == nil { // a lock that nobody waits for is no service
 		inv.args[0] = s.Name

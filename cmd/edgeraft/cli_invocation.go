@@ -57,9 +57,10 @@ func (inv *invocation) localConfig() (config.Config, error) {
 }
 
 // agent returns a client of the agent that the command talks to. Its connections end with the process.
+// Its calls have the agent's default timeout, which suits the loops that repeat them.
 func (inv *invocation) agent() (*client.Client, error) {
 	c, err := inv.config()
-	return client.New(c.Socket), err
+	return client.New(c.Socket).WithTimeout(0), err
 }
 
 // do asks the agent for one thing, within --timeout.
@@ -70,7 +71,7 @@ func (inv *invocation) do(ctx context.Context, question func(context.Context, *c
 	}
 	ctx, cancel := context.WithTimeout(ctx, inv.timeout)
 	defer cancel()
-	return question(ctx, agent)
+	return question(ctx, agent.WithTimeout(inv.patience))
 }
 
 // call is do for a question with an answer. The question may be a method of the client.

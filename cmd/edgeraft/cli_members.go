@@ -162,7 +162,11 @@ var membersTransferCommand = command{
 			if err != nil {
 				return err
 			}
-			id, err := agent.Transfer(ctx, to.ID)
+			var id string
+			err = withLeader(ctx, agent, func() (err error) {
+				id, err = agent.Transfer(ctx, to.ID)
+				return err
+			})
 			if err != nil {
 				return err
 			}

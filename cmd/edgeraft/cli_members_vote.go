@@ -53,7 +53,7 @@ func changeVote(change func(*client.Client, context.Context, string) error, isDo
 						return inv.memberUnchanged(m, state+" already")
 					}
 				}
-				if err := change(socket, ctx, m.ID); err != nil {
+				if err := withLeader(ctx, socket, func() error { return change(socket, ctx, m.ID) }); err != nil {
 					return err
 				}
 				return inv.memberChanged(m, state+" now")

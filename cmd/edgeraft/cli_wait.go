@@ -111,3 +111,13 @@ func catchUp(ctx context.Context, agent *client.Client) error {
 	_, err := agent.List(ctx, "edgeraft/none/", client.ListOptions{})
 	return err
 }
+
+// withLeader makes a change for which the agent does not wait out an election. After no_leader the change has had no
+// effect, so it is made once more when a leader answers.
+func withLeader(ctx context.Context, agent *client.Client, change func() error) error {
+	err := change()
+	if client.Code(err) == api.CodeNoLeader && catchUp(ctx, agent) == nil {
+		return change()
+	}
+	return err
+}

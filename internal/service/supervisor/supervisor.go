@@ -75,7 +75,7 @@ type supervisor struct {
 
 func newSupervisor(w *workload) *supervisor {
 	s := &supervisor{
-		workload: w, name: w.accepted.Spec.Name, agent: client.New(w.accepted.Agent),
+		workload: w, name: w.accepted.Spec.Name, agent: client.New(w.accepted.Agent).WithTimeout(0),
 		reinspect: wakeup.New(), replan: wakeup.New(), hurry: wakeup.New(),
 		renote: wakeup.New(), forced: wakeup.New(),
 	}
