@@ -34,9 +34,12 @@ func (c *content) otherFormat() error {
 // Walk calls visit for each value of a database file, in the order of bucket names and keys. It
 // checks the pages but does not interpret the values, so it also reads earlier formats. No agent
 // may have the file open. visit may keep its arguments.
+//
+// With ErrDamaged, visit has got the values that can still be reached. They are followed by those that the
+// transaction before had in the place of an unreadable page.
 func Walk(f io.ReaderAt, size int64, visit func(bucket, key, value []byte)) error {
 	if size > MaxFileSize {
 		return fmt.Errorf("%w: it has %d bytes, the most is %d", ErrDamaged, size, MaxFileSize)
 	}
-	return readTree(f, size, func(bucket []byte, e element) { visit(bucket, e.key, e.value) })
+	return salvageTree(f, size, func(bucket []byte, e element) { visit(bucket, e.key, e.value) })
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"io"
+	"slices"
 )
 
 // The parts of bbolt's file format 2 that this package reads. The format is
@@ -38,19 +39,49 @@ const (
 // Damage does not end the walk: visit gets all values that can still be reached,
 // and the error tells the first damage.
 func readTree(f io.ReaderAt, size int64, visit func(bucket []byte, e element)) error {
+	w := walker{f: f, visit: visit}
+	return w.newest(size)
+}
+
+// salvageTree is readTree. At its end, it also visits the values that the transaction before had in the place of each
+// unreadable page. That helps where a power cut does its damage: each transaction writes the root and a path of
+// branches anew, and leaves the old ones intact.
+func salvageTree(f io.ReaderAt, size int64, visit func(bucket []byte, e element)) error {
+	w := walker{f: f, visit: visit}
+	damage := w.newest(size)
+	if len(w.lost) == 0 {
+		return damage
+	}
+	before := walker{f: f, visit: func(bucket []byte, e element) {
+		if slices.ContainsFunc(w.lost, func(s span) bool { return s.covers(bucket, e.key) }) {
+			visit(bucket, e)
+		}
+	}}
+	if m, whole, _ := readMeta(f, int64(w.txid+1)%2); whole && m.txid == w.txid-1 { // bbolt uses the two in turn
+		_ = before.transaction(m, size) // the first damage is the one to report
+	}
+	return damage
+}
+
+func (w *walker) newest(size int64) error {
 	if size < 2*pageSize {
 		return fmt.Errorf("%w: it has only %d bytes", ErrDamaged, size)
 	}
-	m, err := newestMeta(f)
+	m, err := newestMeta(w.f)
 	if err != nil {
 		return err
 	}
+	return w.transaction(m, size)
+}
+
+func (w *walker) transaction(m meta, size int64) error {
 	if m.pageSize != pageSize || m.freelist != boltNoFreelist {
 		return fmt.Errorf("%w: it was written with other settings than the agent's", ErrDamaged)
 	}
 	pages := min(m.pages, uint64(size)/pageSize)
-	w := walker{f: f, seen: make([]bool, pages), visit: visit}
-	err = w.tree(m.root, 0, span{})
+	w.txid = m.txid
+	w.seen = make([]bool, pages)
+	err := w.tree(m.root, 0, span{})
 	if pages < m.pages {
 		return fmt.Errorf("%w: it is cut off: %d bytes of %d pages", ErrDamaged, size, m.pages)
 	}
@@ -109,6 +140,8 @@ type walker struct {
 	f     io.ReaderAt
 	seen  []bool // by page; its length is the number of pages
 	visit func(bucket []byte, e element)
+	txid  uint64
+	lost  []span // of the pages of which nothing can be read
 }
 
 // span is the allowed range of a page's keys. The root has only buckets, and the
@@ -118,17 +151,30 @@ type span struct {
 	bucket   []byte // its name; nil: the root
 }
 
+func (s span) covers(bucket, key []byte) bool {
+	if s.bucket == nil { // the keys of the root are the names of the buckets
+		key = bucket
+	} else if !bytes.Equal(s.bucket, bucket) {
+		return false
+	}
+	return bytes.Compare(s.from, key) <= 0 && (s.to == nil || bytes.Compare(key, s.to) < 0)
+}
+
 func (w *walker) tree(id uint64, depth int, s span) error {
 	if depth > maxDepth {
 		return fmt.Errorf("page %d is too deep", id)
 	}
 	page, err := w.read(id)
 	if err != nil {
+		w.lost = append(w.lost, s)
 		return err
 	}
 	elements, err := parse(page, s)
 	if err != nil {
 		err = fmt.Errorf("page %d: %w", id, err)
+	}
+	if err != nil && len(elements) == 0 {
+		w.lost = append(w.lost, s)
 	}
 	for i, e := range elements {
 		e.at += int64(id) * pageSize

@@ -291,16 +291,15 @@ func TestADamagedPageCostsOnlyItsJobs(t *testing.T) {
 		t.Logf("page %d (%s): %d of %d jobs are lost", id, kind, lost, len(jobs))
 		switch kind {
 		case "leaf", "overflow":
-			if lost != hit[id] {
+			if lost > hit[id] {
 				t.Errorf("page %d (%s) has %d jobs, but %d are lost", id, kind, hit[id], lost)
 			}
-		case "meta":
+		default:
 			if lost > 1 {
-				t.Errorf("page %d costs %d jobs, more than the newest commit has", id, lost)
+				t.Errorf("page %d (%s) costs %d jobs, more than the newest commit has", id, kind, lost)
 			}
-			continue // it looks like a power cut
 		}
-		if lost > 0 && b.Damaged() == "" {
+		if lost > 0 && b.Damaged() == "" && kind != "meta" { // a damaged meta page looks like a power cut
 			t.Errorf("page %d (%s): %d jobs are lost without a report", id, kind, lost)
 		}
 	}

@@ -128,12 +128,15 @@ func (b *Box) attach() error {
 
 // load reads the file, if there is one. Only Open calls it.
 func (b *Box) load(walk Walk) error {
-	err := b.scan(walk, func(_, _, _ []byte) {})
+	count := func() error { return b.scan(walk, func(_, _, _ []byte) {}) }
+	err := count()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if errors.Is(err, errDamaged) {
-		err = b.salvage(walk)
+		if err = b.salvage(walk); err == nil {
+			err = count() // the records of a damaged file come in any order
+		}
 	}
 	if err != nil {
 		return err
