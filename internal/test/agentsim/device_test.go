@@ -182,6 +182,10 @@ type agentLog struct {
 
 func (l agentLog) Write(line []byte) (int, error) {
 	if l.power.Err() == nil {
+		if bytes.Contains(line, []byte("level=ERROR")) {
+			_, message, _ := bytes.Cut(line, []byte("msg="))
+			l.device.w.count(fmt.Sprintf("errors in a log: %.40s", message))
+		}
 		_, text, _ := bytes.Cut(bytes.TrimSpace(line), []byte(" ")) // without the date
 		l.device.w.note("%s logs %s", l.device.name, text)
 	}

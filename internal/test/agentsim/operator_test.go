@@ -73,7 +73,7 @@ func (o *operator) add(d, via *device) bool {
 	}
 	var invitation api.Invitation
 	invited := o.do(via, "invites", func(ctx context.Context) (err error) {
-		invitation, err = via.client.Invite(ctx, 10*time.Minute)
+		invitation, err = via.client.Invite(ctx, 2*time.Minute)
 		return err
 	})
 	return invited && o.do(d, "joins", func(ctx context.Context) error {

@@ -26,7 +26,8 @@ func (w *world) settleTime() time.Duration { return 6*w.election() + 15*time.Sec
 // recoveryTime limits the wait for a cluster without faults. It covers the TTL of a dead worker, and a log that tries to grow again.
 func (w *world) recoveryTime() time.Duration { return w.stretch(time.Minute) + 2*time.Minute }
 
-// rest leaves the cluster quiet, and holds a status of "fine" to its word.
+// rest leaves the cluster quiet. In a busy round, the next election would hide what a single fault has left behind.
+// So a cluster that is fine then gets one more fault.
 func (w *world) rest() {
 	w.network.setNoise(noise{})
 	repaired := w.dice.chance(70)
@@ -34,18 +35,29 @@ func (w *world) rest() {
 	if repaired {
 		w.repairAll()
 	}
+	if members := w.judgeStatus(); members != nil && repaired && !w.failed() {
+		oneOf(w.dice, w.writeThroughGap, w.bootAlone, w.rebootOne)(members)
+		w.judgeStatus()
+	}
+}
+
+// judgeStatus lets the status settle, and holds "fine" to its word. It returns the members if the status is fine.
+func (w *world) judgeStatus() []*device {
 	time.Sleep(w.settleTime())
 	members := w.fineMembers()
-	if members == nil {
-		return
+	if members != nil {
+		w.count("judged: a status of fine")
 	}
-	w.count("judged: a status of fine")
 	for _, d := range members {
 		w.writeAndRead(d)
 	}
-	if repaired && !w.failed() {
-		oneOf(w.dice, w.writeThroughGap, w.bootAlone)(members)
-	}
+	return members
+}
+
+// rebootOne cuts the power of a device just after a write.
+func (w *world) rebootOne(members []*device) {
+	time.Sleep(100 * time.Millisecond) // so that the write is on all cards
+	w.reboot(oneOf(w.dice, members...))
 }
 
 // fineMembers returns the members of a device whose status says "fine", and still does a heartbeat later.

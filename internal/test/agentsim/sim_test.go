@@ -15,14 +15,22 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the first seed")
-	seeds     = flag.Uint64("seeds", 20, "the number of seeds")
+	seeds     = flag.Uint64("seeds", defaultSeeds, "the number of seeds")
 	showAll   = flag.Bool("history", false, "also print the history of a seed that passes")
 )
 
 const (
 	rounds         = 4
 	faultsPerRound = 12
+	defaultSeeds   = 24
 )
+
+// expected has counts without which a run would pass for the wrong reason.
+var expected = []string{
+	"faults: a card lost flushed writes", "judged: a status of fine", "judged: events of watches", "judged: jobs",
+	"judged: jobs in an outbox", "judged: lone boots", "judged: renewals of locks", "judged: transfers",
+	"judged: writes through a gap", "members: added", "members: demoted", "members: removed", "members: renamed",
+}
 
 func TestWholeAgents(t *testing.T) {
 	testenv.Slow(t)
@@ -42,6 +50,11 @@ func TestWholeAgents(t *testing.T) {
 		}
 	})
 	t.Logf("%d seeds:\n%v", *seeds, total)
+	for _, name := range expected {
+		if total[name] == 0 && *seeds >= defaultSeeds {
+			t.Errorf("no seed has counted %q", name)
+		}
+	}
 }
 
 func runSeed(t *testing.T, seed uint64) counts {
