@@ -54,6 +54,7 @@ func readBugs(t *testing.T) []bug {
 		t.Fatalf("find the table of planted bugs: %v, %v", files, err)
 	}
 	var bugs []bug
+	fileOf := map[string]string{}
 	for _, f := range files {
 		text, err := os.ReadFile(f)
 		if err != nil {
@@ -62,6 +63,12 @@ func readBugs(t *testing.T) []bug {
 		read, err := parseBugs(string(text))
 		if err != nil {
 			t.Fatalf("%s: %v", f, err)
+		}
+		for _, b := range read {
+			if other, ok := fileOf[b.name]; ok {
+				t.Fatalf("%s: bug %s: the name is already used in %s", f, b.name, other)
+			}
+			fileOf[b.name] = f
 		}
 		bugs = append(bugs, read...)
 	}
@@ -87,7 +94,7 @@ func parseBugs(text string) ([]bug, error) {
 		}
 	}
 	for i := range bugs {
-		if err := bugs[i].check(bugs[:i]); err != nil {
+		if err := bugs[i].check(); err != nil {
 			return nil, fmt.Errorf("bug %s: %w", bugs[i].name, err)
 		}
 	}
@@ -146,15 +153,10 @@ func (b *bug) read(line string) (err error) {
 	return nil
 }
 
-func (b *bug) check(before []bug) error {
+func (b *bug) check() error {
 	switched := false
 	for _, h := range b.hunks {
 		switched = switched || strings.Contains(h.new, "planted("+strconv.Quote(b.name)+")")
-	}
-	for _, o := range before {
-		if o.name == b.name {
-			return fmt.Errorf("the name is used twice")
-		}
 	}
 	if b.what == "" || !switched {
 		return fmt.Errorf("it needs words on what it is, and a change that asks planted(%q)", b.name)
