@@ -72,6 +72,10 @@ type campaign struct {
 func run(seed uint64, trace int) Result {
 	rng := NewRand(seed)
 	p := newProfile(rng.Fork())
+	gaps := NewRand(seed ^ gapSeed)
+	if gaps.Chance(250) {
+		p.rollCall = 1 + gaps.Intn(2)
+	}
 	c := &campaign{rng: rng.Fork(), profile: p, res: Result{Seed: seed}}
 	fill, lies := NewRand(seed^fullSeed), NewRand(seed^liesSeed)
 	if p.full = fill.Chance(250); p.full {
@@ -99,6 +103,9 @@ func run(seed uint64, trace int) Result {
 	c.planMembership()
 	if lies.Chance(200) {
 		c.planLies(lies)
+	}
+	if gaps.Chance(200) {
+		c.planReconnects(gaps, map[link]bool{})
 	}
 	if p.full {
 		c.planFull(fill)
@@ -370,7 +377,7 @@ func (c *campaign) idle() {
 		// The follower asks for each heartbeat, and then gets and answers one more.
 		perBeat += 3
 	}
-	most := perBeat * (len(s.Config.Members) - 1) * (idleTicks*1000/(1000-c.profile.skew)/HeartbeatTicks + 5)
+	most := perBeat * (len(s.Config.Members) - 1) * (idleTicks*1000/(1000-c.profile.skew)/c.profile.heartbeat() + 5)
 	if now := c.Leader(); now != lead || now.Status().Term != s.Term {
 		c.violate("rest", "the leadership of %v in term %d ended without a reason", lead, s.Term)
 	}

@@ -24,6 +24,7 @@ type profile struct {
 	damage        int  // damaged pieces per thousand
 	shop          bool // the App is the key/value state, with clients
 	full          bool // disks are sometimes full, and some entries are large
+	rollCall      int  // Config.RollCallTicks
 
 	queues bool // a run with locks also has a queue
 }
@@ -83,6 +84,8 @@ func (p *profile) largePieces() {
 }
 
 func (p profile) config(cfg *raft.Config) {
+	cfg.HeartbeatTicks = p.heartbeat()
+	cfg.RollCallTicks = p.rollCall
 	if p.tight {
 		p.limits(cfg)
 	}

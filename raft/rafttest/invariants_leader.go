@@ -59,7 +59,7 @@ func (k *checker) promotion(n *Node, s raft.Status, next *raft.Configuration) {
 		if m.Role != raft.Voter || m.ID == n.ID || n.config == nil || n.config.IsVoter(m.ID) || d.state.Term > s.Term {
 			continue
 		}
-		moment := 4 * HeartbeatTicks * n.tickLen // one or two heartbeats of the leader, with a margin
+		moment := 4 * Time(n.heartbeat) * n.tickLen // one or two heartbeats of the leader, with a margin
 		last := d.entries.last()
 		late := last+fewEntries < n.commit && k.when[last]+moment < k.c.clock.now && n.paused+moment < k.c.clock.now
 		if last < n.log.config || late {

@@ -49,6 +49,7 @@ type Node struct {
 	served        []*ReadOp  // answered; their index may not be applied yet
 	sinceSnapshot int        // bytes applied since the last snapshot
 	restored      raft.Index // newest snapshot since the start that replaced entries that were not durable
+	heartbeat     int        // Config.HeartbeatTicks
 	unsavedBytes  int        // Config.MaxUnsavedBytes
 	base          raft.Index // base of the log after the previous event
 
@@ -92,6 +93,7 @@ func (n *Node) Start() {
 	if c.opts.Config != nil {
 		c.opts.Config(&cfg)
 	}
+	n.heartbeat = cfg.HeartbeatTicks
 	cfg.Holdover = raft.Time(Time(cfg.ElectionTicks) * Tick) // as in raft/server
 	c.check.times.holdover = max(c.check.times.holdover, Time(cfg.Holdover))
 	if n.unsavedBytes = cfg.MaxUnsavedBytes; n.unsavedBytes == 0 {

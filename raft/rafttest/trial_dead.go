@@ -56,7 +56,7 @@ func (c *campaign) spareLearner(lead *Node) bool {
 // each of these changes.
 func (c *campaign) planVotes(voters int) {
 	trial := c.trial
-	policy := raft.VoterPolicy{MaxVoters: voters, MaxSilent: 3 * HeartbeatTicks, DeadAfter: deadTicks}
+	policy := raft.VoterPolicy{MaxVoters: voters, MaxSilent: 3 * c.profile.heartbeat(), DeadAfter: deadTicks}
 	var look func()
 	look = func() {
 		if c.trial != trial {

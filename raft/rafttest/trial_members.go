@@ -48,7 +48,7 @@ func (c *campaign) tryLeaderLeaves(lead, _ *Node) {
 // entries.
 func (c *campaign) tryRemovalBesideTheDead(lead, other *Node) {
 	other.Crash()
-	c.RunFor(c.real(3 * HeartbeatTicks))
+	c.RunFor(c.real(3 * c.profile.heartbeat()))
 	for range 4 {
 		if lead = c.Leader(); lead != nil {
 			members := lead.Status().Config.Members
@@ -56,7 +56,7 @@ func (c *campaign) tryRemovalBesideTheDead(lead, other *Node) {
 				_ = c.Change(lead.Index, c.departure(m.ID)) // refused if too few voters would be left
 			}
 		}
-		c.RunFor(c.real(2 * HeartbeatTicks))
+		c.RunFor(c.real(2 * c.profile.heartbeat()))
 	}
 	before, next := c.check.committed.last(), c.clock.now
 	c.within(c.anElection(), "the others commit something", func() bool {

@@ -127,9 +127,9 @@ func (c *campaign) tryZombie(lead, _ *Node) {
 		}
 	}
 	c.Propose(lead.Index, nil)
-	c.undisturbed(lead, c.real(StallTicks+2*HeartbeatTicks))
+	c.undisturbed(lead, c.real(StallTicks+2*c.profile.heartbeat()))
 	c.cut(last, true, true)
-	c.undisturbed(lead, c.real(StallTicks+ElectionTicks+4*HeartbeatTicks))
+	c.undisturbed(lead, c.real(StallTicks+ElectionTicks+4*c.profile.heartbeat()))
 }
 
 // tryAway: a device that was away disturbs no other one when it returns
@@ -169,7 +169,7 @@ func (c *campaign) tryVoterDisk(lead, other *Node) {
 
 // tryTransferToNobody: a transfer to a device that is off ends by itself.
 func (c *campaign) tryTransferToNobody(lead, other *Node) {
-	c.RunFor(2 * HeartbeatTicks) // until the leader has heard the device
+	c.RunFor(2 * c.profile.heartbeat()) // until the leader has heard the device
 	c.cut(other, true, true)
 	if err := c.Transfer(lead.Index, other.Index); err != nil {
 		c.violate("transfer", "%s: %v", c.trial, err)
