@@ -107,6 +107,9 @@ func run(seed uint64, trace int) Result {
 	if gaps.Chance(200) {
 		c.planReconnects(gaps, map[link]bool{})
 	}
+	if names := NewRand(seed ^ renameSeed); names.Chance(200) {
+		c.planRenames(names)
+	}
 	if p.full {
 		c.planFull(fill)
 	}

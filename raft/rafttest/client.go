@@ -52,7 +52,13 @@ func (c *Cluster) Propose(i int, data []byte) *Op {
 
 // RequestChange requests a membership change on node i.
 func (c *Cluster) RequestChange(i int, ch raft.Change) *Op {
-	return c.ask(i, "gets a wish for a membership change", func(core *raft.Core) (raft.ProposalID, error) { return core.RequestChange(ch) })
+	return c.ask(i, "gets a wish for a membership change", func(core *raft.Core) (raft.ProposalID, error) {
+		id, err := core.RequestChange(ch)
+		if err == nil {
+			c.check.changes[id] = ch
+		}
+		return id, err
+	})
 }
 
 func (c *Cluster) ask(i int, what string, do func(*raft.Core) (raft.ProposalID, error)) *Op {

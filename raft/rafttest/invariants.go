@@ -16,8 +16,9 @@ type checker struct {
 	when      []Time              // time of each commit
 	logs      map[logPoint]uint64 // digest at each (index, term) that any log has had
 	byID      map[raft.ProposalID]raft.Index
-	digests   map[*raft.Entry]uint64 // of entries in messages and saves in flight
-	believed  map[*Node]belief       // estimates of cluster time after the previous event
+	changes   map[raft.ProposalID]raft.Change // requested by clients
+	digests   map[*raft.Entry]uint64          // of entries in messages and saves in flight
+	believed  map[*Node]belief                // estimates of cluster time after the previous event
 	times     timeChecker
 	states    map[raft.Index]uint64 // checksum of the App's state after each entry
 	founding  foundingChecker
@@ -33,6 +34,7 @@ func (k *checker) init(c *Cluster) {
 	k.leaders = map[raft.Term]string{}
 	k.logs = map[logPoint]uint64{}
 	k.byID = map[raft.ProposalID]raft.Index{}
+	k.changes = map[raft.ProposalID]raft.Change{}
 	k.digests = map[*raft.Entry]uint64{}
 	k.believed = map[*Node]belief{}
 	k.states = map[raft.Index]uint64{}
@@ -86,6 +88,7 @@ func (k *checker) follow(n *Node, s raft.Status) {
 		if e.Kind == raft.EntryConfig && s.Role == raft.Leader && e.Term == s.Term {
 			k.change(n, s, i)
 			k.promotion(n, s, e.Config)
+			k.rename(n, e)
 		}
 		n.log.replace([]raft.Entry{e})
 		k.stamped(n, s, e)
