@@ -110,6 +110,10 @@ func run(seed uint64, trace int) Result {
 	if names := NewRand(seed ^ renameSeed); names.Chance(200) {
 		c.planRenames(names)
 	}
+	forgets := NewRand(seed ^ forgetSeed)
+	if forgets.Chance(250) {
+		c.planForgetting(forgets)
+	}
 	if p.full {
 		c.planFull(fill)
 	}
@@ -134,6 +138,7 @@ func run(seed uint64, trace int) Result {
 	}
 	c.try(fullTrials, fill)
 	c.try(memberTrials, NewRand(seed^membersSeed))
+	c.try(forgetTrials, forgets)
 	c.try(hints, lies) // last, because the false reports continue for a while
 	c.sumUp()
 	return c.res

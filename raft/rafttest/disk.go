@@ -34,6 +34,8 @@ type Disk struct {
 	failing  bool // the current write will fail
 	full     bool // only hard states fit
 	refused  bool // the waiting saves did not fit
+	// forgotten has, by term, the last entry that was durable and then lost (forgetful.go).
+	forgotten map[raft.Term]raft.Index
 }
 
 // submit queues a save. It becomes durable after all earlier ones.

@@ -30,7 +30,8 @@ func (k *checker) matches(n *Node, s raft.Status) {
 		if d.state.Term > s.Term {
 			continue
 		}
-		have, ok := d.entries.digest(p.Match)
+		vouched := d.vouched(s.Term)
+		have, ok := vouched.digest(p.Match)
 		if want, known := n.log.digest(p.Match); !ok || known && have != want {
 			k.c.violate("what is counted is held", "%v counts %v for entries up to %d; %d are durable there", n, k.c.node(id), p.Match, d.entries.last())
 		}
@@ -41,7 +42,8 @@ func (k *checker) matches(n *Node, s raft.Status) {
 // whole log (§3.10).
 func (k *checker) handOver(n *Node, m raft.Message) {
 	last := n.core.Status().Last
-	if durable := k.c.node(m.To).Disk.entries.last(); durable < last {
+	vouched := k.c.node(m.To).Disk.vouched(m.Term)
+	if durable := vouched.last(); durable < last {
 		k.c.violate("a successor holds the log", "%v hands over to %v at entry %d, and %d are durable there", n, k.c.node(m.To), last, durable)
 	}
 }
@@ -60,7 +62,8 @@ func (k *checker) promotion(n *Node, s raft.Status, next *raft.Configuration) {
 			continue
 		}
 		moment := 4 * Time(n.heartbeat) * n.tickLen // one or two heartbeats of the leader, with a margin
-		last := d.entries.last()
+		vouched := d.vouched(s.Term)
+		last := vouched.last()
 		late := last+fewEntries < n.commit && k.when[last]+moment < k.c.clock.now && n.paused+moment < k.c.clock.now
 		if last < n.log.config || late {
 			k.c.violate("promotion when caught up", "%v promotes %v, which holds %d entries; the configuration is in entry %d, %d are committed", n, k.c.node(m.ID), last, n.log.config, n.commit)
