@@ -42,6 +42,7 @@ func scriptCommands() map[string]scriptCommand {
 		"stick":    {"NODE", 1, 1, onNode(func(w *world, n *Node) error { w.stuck[n.Index] = true; return nil })},
 		"unstick":  {"NODE", 1, 1, onNode(func(w *world, n *Node) error { delete(w.stuck, n.Index); return nil })},
 		"crash":    {"NODE [SAVES]", 1, 2, (*world).doCrash},
+		"forget":   {"NODE ENTRIES", 2, 2, (*world).doForget},
 		"start":    {"NODE", 1, 1, (*world).doStart},
 		"propose":  {"NODE COMMAND", 2, 2, (*world).doPropose},
 		"read":     {"NODE NAME", 2, 2, (*world).doRead},

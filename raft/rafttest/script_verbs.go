@@ -242,6 +242,25 @@ func (w *world) doCrash(args []string) error {
 	return nil
 }
 
+func (w *world) doForget(args []string) error {
+	n, err := w.nodeNamed(args[0])
+	if err != nil {
+		return err
+	}
+	entries, err := number(args, 1, 0)
+	if err != nil {
+		return err
+	}
+	if n.core != nil {
+		return fmt.Errorf("%v runs; crash it first", n)
+	}
+	if most := n.Disk.forgettable(); entries < 1 || entries > most {
+		return fmt.Errorf("%v cannot forget %d entries: its log ends with %d committed commands", n, entries, most)
+	}
+	n.Disk.forget(entries)
+	return nil
+}
+
 func (w *world) doStart(args []string) error {
 	n, err := w.nodeNamed(args[0])
 	if err != nil {
