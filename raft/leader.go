@@ -55,7 +55,7 @@ func (leader) tick(c *Core) {
 		}
 		c.tickPieces(p)
 	}
-	if c.log.last() > c.commit || c.diskBehind() {
+	if c.log.last() > c.commit || c.waitsForDisk() {
 		l.sinceCommit++
 	} else {
 		l.sinceCommit = 0

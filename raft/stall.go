@@ -18,6 +18,12 @@ package raft
 // To the other members a recess is a loss of packets, so it does not affect
 // safety. Reads wait for its end.
 
+// waitsForDisk reports whether a leader refuses commands until its own disk has written. A snapshot drops only
+// durable entries, so a small log is full before MaxUnsavedBytes is reached.
+func (c *Core) waitsForDisk() bool {
+	return c.diskBehind() || (c.logFull() && c.log.stable < c.log.last())
+}
+
 // mayStore reports whether a member might store the next entry. The disk of a
 // silent member is unknown.
 func (c *Core) mayStore(p *progress) bool { return !c.alive(p) || !p.writing || p.match > c.commit }

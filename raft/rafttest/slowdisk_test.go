@@ -72,6 +72,29 @@ func TestStuckDiskOfTheLeaderUntilFull(t *testing.T) {
 	})
 }
 
+// The smallest log of an agent is full before the limit on unsaved entries is reached.
+func TestStuckDiskOfTheLeaderUntilItsLogIsFull(t *testing.T) {
+	const logBytes = 1 << 20
+	limits := func(c *raft.Config) {
+		c.MaxLogBytes = logBytes
+		c.MaxTrailBytes = logBytes / 16
+	}
+	play(t, Options{Voters: 3, Config: limits, SnapshotBytes: logBytes / 4}, func(s *scene) {
+		lead := s.leader()
+		s.agree(lead.Index)
+		lead.Disk.Stick()
+		for range 20 {
+			s.Propose(lead.Index, make([]byte, logBytes/16))
+			s.pass(1)
+		}
+		s.within(StallTicks+electionTimeout, "another leads", func() bool {
+			now := s.Leader()
+			return now != nil && now != lead
+		})
+		s.agree(s.others(lead.Index)[0])
+	})
+}
+
 // A leader sends heartbeats, but commits nothing, because the disks of a
 // majority hang. It stays and serves reads. When the disks work again, the cluster does
 // too.
