@@ -81,6 +81,7 @@ func run(seed uint64, trace int) Result {
 	if p.full = fill.Chance(250); p.full {
 		p.largePieces() // a full device may need a snapshot to continue
 	}
+	p.shortLog = p.allowsShortLog() && NewRand(seed^shortLogSeed).Chance(500)
 	opts := Options{
 		Gathers: gathers(seed),
 		Seed:    seed, Voters: p.voters, Blank: p.blank, Config: p.config, Sleepy: p.sleepy, Trace: trace, SnapshotBytes: p.every,

@@ -24,9 +24,22 @@ type profile struct {
 	damage        int  // damaged pieces per thousand
 	shop          bool // the App is the key/value state, with clients
 	full          bool // disks are sometimes full, and some entries are large
+	shortLog      bool // the limit of the log is so low that writers wait for a member that catches up
 	rollCall      int  // Config.RollCallTicks
 
 	queues bool // a run with locks also has a queue
+}
+
+// shortLogSeed gives the choice of a short log its own random stream.
+const shortLogSeed = 0x6c6f67
+
+// shortLogBytes is Config.MaxLogBytes in runs with a short log.
+const shortLogBytes = 4000
+
+// allowsShortLog reports whether snapshots keep the log well below shortLogBytes, as package server makes them.
+// Writers keep pace with a snapshot transfer, so it must not be slow.
+func (p profile) allowsShortLog() bool {
+	return p.snapshots && !p.full && !p.tiny && p.piece != 10 && p.rate != 5 && max(p.every, p.trail) <= shortLogBytes/8
 }
 
 func newProfile(r *Rand) profile {
@@ -97,6 +110,9 @@ func (p profile) config(cfg *raft.Config) {
 		if p.piece > 0 {
 			cfg.MaxAppendBytes = p.piece
 		}
+	}
+	if p.shortLog {
+		cfg.MaxLogBytes = shortLogBytes
 	}
 	if p.tiny {
 		cfg.MaxAppendBytes = 1

@@ -242,6 +242,7 @@ const maxReady = 1000
 // settle does all pending work of the Core, checks the invariants, and plans the
 // next wake-up.
 func (c *Cluster) settle(n *Node) {
+	n.core.TrimFullLog()
 	for rounds := 0; ; rounds++ {
 		rd := n.core.Ready()
 		if rd.Empty() {
