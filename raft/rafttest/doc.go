@@ -12,11 +12,13 @@
 // are checked after every event (invariants*.go, clustertime.go).
 //
 // A campaign runs a Cluster in three phases (campaign.go). The first phase has
-// random faults (faults.go, fulldisk.go), and sequences of faults that are rare
-// by chance (hunt.go). In the second phase, the cluster must recover and become
-// idle. In the third phase there are trials, each with one lasting fault
-// (trial.go). In some runs the App is the key/value state with idempotency keys
-// and TTLs, and the results of its clients are checked (app.go, clerk.go).
+// random faults (faults.go, fulldisk.go, forgetful.go), renames (rename.go), and
+// sequences of faults that are rare by chance (hunt.go). In the second phase, the
+// cluster must recover and become idle (converge.go). In the third phase there
+// are trials, each with one lasting fault (trial.go). Some runs have rare
+// heartbeats with a roll call, or reports that a connection is back (gap.go). In
+// some runs the App is the key/value state with idempotency keys and TTLs, and
+// the results of its clients are checked (app.go, clerk.go).
 //
 // The scripts in raft/testdata control a Cluster step by step (script*.go):
 //
