@@ -87,9 +87,9 @@ func (w *world) rebootAll() {
 func (w *world) switchOn(d *device) {
 	switch {
 	case d.isOn():
-	case w.dice.chance(70) && w.mayForget(d):
+	case w.dice.chance(80) && w.mayForget(d):
 		w.count("faults: a card lost flushed writes")
-		d.boot(1 + w.dice.below(maxForgotten))
+		d.boot(oneOf(w.dice, 1, 1+w.dice.below(maxForgotten)))
 	default:
 		d.boot(0)
 	}

@@ -36,7 +36,7 @@ func (w *world) rest() {
 		w.repairAll()
 	}
 	if members := w.judgeStatus(); members != nil && repaired && !w.failed() {
-		oneOf(w.dice, w.writeThroughGap, w.bootAlone, w.rebootOne)(members)
+		oneOf(w.dice, w.writeThroughGap, w.bootAlone, w.rebootOne, w.rebootOne)(members)
 		w.judgeStatus()
 	}
 }
