@@ -16,7 +16,15 @@
 // The Core makes up for any lost message, but only at the pace of heartbeats. It
 // knows neither the round trip nor whether a link loses packets. So it marks the
 // messages that a caller may be waiting for (Message.Awaited), and a transport
-// such as package comms repeats those sooner.
+// such as package comms repeats those sooner. After a gap in a connection, devices
+// exchange a heartbeat at once (gap.go).
+//
+// # Lost writes
+//
+// Raft assumes that storage keeps what it has flushed. If a member has lost entries
+// all the same, the leader sends them again (progress.go). Until then, an election
+// may lose those that no quorum of the others has. A device that has applied such
+// an entry refuses the new leader's requests (append.go).
 //
 // # Slow disks
 //
