@@ -16,8 +16,8 @@ func (f identityFile) format() byte {
 // BarEarlierReleases makes releases up to 0.5 refuse this directory with ErrVersion. That is durable when it returns,
 // and lasts until Replace.
 func (l *Log) BarEarlierReleases() error {
-	l.closing.Lock()
-	defer l.closing.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if l.closed {
 		return fmt.Errorf("bar earlier releases: %w", ErrClosed)
 	}

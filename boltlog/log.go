@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"sync"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
@@ -18,7 +17,7 @@ import (
 // Log is an open database. Its methods may be called from any goroutine. Saves
 // run one after the other.
 type Log struct {
-	mu     sync.Mutex
+	mu     mutex
 	db     *bolt.DB
 	file   *os.File // the file descriptor that db uses
 	lock   *os.File // the locked directory
@@ -26,8 +25,6 @@ type Log struct {
 	disk   *disk
 	failed error // the first error of a save, final
 	closed bool
-	// closing guards closed together with mu, for work on other files that need not wait for a save.
-	closing sync.Mutex
 
 	first, last raft.Index // first and last entry of the log; last is first-1 if the log is empty
 	state       raft.HardState
@@ -38,6 +35,13 @@ type Log struct {
 	unsealed    []record // entries that are only in the ring
 	payload     []byte   // of the current save
 }
+
+// mutex is a channel with room for one. The clock of a simulated disk (Options.Tapped) would stand still while a
+// goroutine waits for a sync.Mutex.
+type mutex chan struct{}
+
+func (m mutex) Lock()   { m <- struct{}{} }
+func (m mutex) Unlock() { <-m }
 
 // Save makes s durable: the hard state and the entries. The entries replace
 // every stored entry from s.Entries[0].Index on. After Save has returned nil,
@@ -221,9 +225,7 @@ func (l *Log) Close() error {
 	if l.closed {
 		return nil
 	}
-	l.closing.Lock()
 	l.closed = true
-	l.closing.Unlock()
 	if err := errors.Join(l.writeEndMarker(), l.detach(l.failed), filelock.Close(l.lock)); err != nil {
 		return fmt.Errorf("close the log: %w", err)
 	}

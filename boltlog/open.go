@@ -165,7 +165,7 @@ func openLocked(dir string, opt Options) (*Log, Opened, error) {
 	if err != nil {
 		return nil, Opened{}, err
 	}
-	l := &Log{file: f, dir: dir, disk: newDisk(f, opt)}
+	l := &Log{mu: make(mutex, 1), file: f, dir: dir, disk: newDisk(f, opt)}
 	opened, err := l.begin(dir, opt, known)
 	if err != nil {
 		return nil, Opened{}, errors.Join(err, l.detach(err))
