@@ -85,6 +85,7 @@ func (d *device) boot(forgotten int) {
 	w.must(d.card.lose(forgotten, mode, w.seed))
 	cfg, err := config.ForProgram(d.card.dir, w.settings(d))
 	w.must(err)
+	w.locks.endTenures(d)
 	d.boots++
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -164,7 +165,6 @@ func (d *device) cutPower() {
 	var err error
 	d.card, err = d.card.cutPower(d.nextDir())
 	d.w.must(err)
-	d.w.locks.endTenures(d)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, link := range d.links {

@@ -21,8 +21,9 @@ var faults = []struct {
 	{"power cut", 2, func(_ *world, d *device) { d.cutPower() }},
 	{"short power cut", 4, (*world).reboot},
 	{"power cut of all", 1, func(w *world, _ *device) { w.rebootAll() }},
-	{"restart of an agent", 1, func(_ *world, d *device) { d.restartAgent() }},
+	{"restart of an agent", 1, (*world).restartAgent},
 	{"pulled cable", 2, func(w *world, d *device) { w.network.change(func(b *breaks) { b.unplugged[d.place] = true }) }},
+	{"pulled cable for a TTL", 2, (*world).isolate},
 	{"broken paths", 2, (*world).breakPaths},
 	{"outage of the broker", 1, func(w *world, _ *device) { w.network.change(func(b *breaks) { b.brokerDown = true }) }},
 	{"gap in all connections", 1, func(w *world, _ *device) { w.interrupt(w.dice.upTo(5 * time.Second)) }},
@@ -73,6 +74,14 @@ func (w *world) reboot(d *device) {
 	w.switchOn(d)
 }
 
+// restartAgent spares a device that may be joining. That call can outlast its agent, and only the end of a real
+// process would stop it.
+func (w *world) restartAgent(d *device) {
+	if s := d.status(); s != nil && s.Node.State == "member" && !w.operator.typing.Load() {
+		d.restartAgent()
+	}
+}
+
 func (w *world) rebootAll() {
 	for _, d := range w.all {
 		d.cutPower()
@@ -117,6 +126,14 @@ func (w *world) mayForget(d *device) bool {
 		}
 	}
 	return keepers > len(voters)/2
+}
+
+// isolate lets the locks of a device expire while the others work.
+func (w *world) isolate(d *device) {
+	w.repairAll()
+	time.Sleep(w.election())
+	w.network.change(func(b *breaks) { b.unplugged[d.place] = true })
+	time.Sleep(w.shortestTTL() + w.election())
 }
 
 // breakPaths cuts a device off from some others, in one direction or in both.

@@ -63,8 +63,8 @@ func (j *locksJudge) wrote(t *tenure, index uint64) *tenure {
 	return nil
 }
 
-// endTenures is for a device that loses its power, and for a program that gives up its lock. Each device has one
-// program that takes locks.
+// endTenures is for a program that gives up its lock, and for a device that boots. Before that, the others cannot tell
+// a power cut from a partition. Each device has one program that takes locks.
 func (j *locksJudge) endTenures(d *device) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -95,8 +95,10 @@ func (p *program) holdLock() {
 			break
 		}
 	}
-	p.w.locks.endTenures(p.device)
-	p.release(held)
+	if p.life.Err() == nil {
+		p.w.locks.endTenures(p.device)
+		p.release(held)
+	}
 }
 
 func (p *program) writeFenced(t *tenure) {
@@ -118,7 +120,7 @@ func (p *program) judgeTenure(t, rival *tenure, does string) {
 
 func (p *program) acquire(name string) (held api.Lock, err error) {
 	err = p.call("acquires "+name, func(ctx context.Context) (_ any, err error) {
-		held, err = p.client.AcquireLock(ctx, name, client.AcquireOptions{Wait: oneOf(p.dice, 0, time.Second)})
+		held, err = p.client.AcquireLock(ctx, name, client.AcquireOptions{TTL: p.w.shortestTTL(), Wait: oneOf(p.dice, 0, time.Second)})
 		return held.Token, err
 	})
 	return held, err

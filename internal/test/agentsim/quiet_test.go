@@ -111,7 +111,7 @@ func (w *world) writeThroughGap(members []*device) {
 	}()
 	time.Sleep(time.Duration(w.dice.below(8)) * w.delay)
 	w.note("a write through %s meets a gap", d.name)
-	w.interrupt(w.dice.upTo(min(w.heartbeat, 4*time.Second)))
+	w.interrupt(w.dice.upTo(min(w.heartbeat, 10*time.Second)))
 	over := time.Now()
 	err := <-ended
 	if _, after := w.leader(); after == nil || after.Node.Term != before.Node.Term {

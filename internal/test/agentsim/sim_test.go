@@ -84,7 +84,7 @@ func (w *world) play() {
 		w.note("ROUND %d", round)
 		endPrograms := w.startPrograms(round)
 		for range faultsPerRound {
-			time.Sleep(w.dice.upTo(oneOf(w.dice, time.Second, w.stretch(2*time.Second), 2*w.election())))
+			time.Sleep(w.dice.upTo(oneOf(w.dice, time.Second, w.stretch(2*time.Second), 2*w.election(), 2*w.shortestTTL())))
 			w.strike()
 		}
 		endPrograms()

@@ -34,6 +34,8 @@ func newSetup(d *dice) setup {
 
 func (s setup) election() time.Duration { return 3 * s.heartbeat }
 
+func (s setup) shortestTTL() time.Duration { return 4 * s.election() }
+
 // stretch makes a time grow with a long heartbeat, so that faults and programs keep their ratio to the timeouts.
 func (s setup) stretch(d time.Duration) time.Duration { return pace.Pace(s.heartbeat).Stretch(d) }
 
