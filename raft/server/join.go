@@ -162,6 +162,7 @@ func (s *Server) receiveJoin(m raft.Message, b raft.Join) {
 	answer.Name = s.memberName(st.ID)
 	answer.LeaderName = s.memberName(st.Leader)
 	s.peer(m.From).level = max(b.Level, 1)
+	s.peer(m.From).replaces = b.Replaces
 	_, known := st.Config.Member(m.From)
 	if !known && !b.Member && s.closed() {
 		p := s.peer(m.From)
@@ -233,8 +234,7 @@ func (s *Server) replacing() bool {
 
 // replace does the next step to give a device its old place after it lost its
 // storage. First the device gets a vote, if the old member had one. Then the old
-// member is removed. The device repeats its Join until both are done. replace
-// returns the reason for a delay, as a text for people.
+// member is removed. replace returns the reason for a delay, as a text for people.
 func (s *Server) replace(st raft.Status, who, old raft.NodeID) string {
 	was, ok := st.Config.Member(old)
 	switch {
@@ -253,6 +253,22 @@ func (s *Server) replace(st raft.Status, who, old raft.NodeID) string {
 		return clip(err.Error(), raft.MaxReasonLen)
 	}
 	return ""
+}
+
+// continueReplacements has a leader take the next steps between two Joins. A step may need a roll call, whose
+// answers would be too old at the next Join.
+func (s *Server) continueReplacements() {
+	if s.core.Role() != raft.Leader {
+		return
+	}
+	for id, p := range s.peers {
+		if !s.isMember(p.replaces) || !s.isMember(id) {
+			continue
+		}
+		if st := s.core.Status(); s.alive(st, id) {
+			s.replace(st, id, p.replaces) // the device learns of a delay at its next Join
+		}
+	}
 }
 
 // clip returns text as valid UTF-8 of at most n bytes, for a message.

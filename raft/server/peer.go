@@ -29,6 +29,8 @@ type PeerInfo struct {
 	asked    time.Time // when the device last asked to join a closed cluster
 	name     string    // that it gave then
 
+	replaces raft.NodeID // as in its last Join
+
 	referral     Referral
 	referralEnds int // the joiner's round in which referral is outdated
 	askedInRound int // the joiner's last round with a Join to this device alone

@@ -48,6 +48,23 @@ func TestADeviceThatLostItsStorageHeals(t *testing.T) {
 	}
 }
 
+// A change of the voters needs a roll call, which is long over when the device repeats its Join.
+func TestADeviceTakesItsOldPlaceWithRareHeartbeats(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		const heartbeat = 30 * time.Second
+		w := startWith(t, 3, func(w *world) { w.heartbeatTicks = int(heartbeat / testTick) })
+		defer w.haltAll()
+		old := w.followers()[0]
+		w.halt(old)
+		fresh := w.reflash(old, testID(8))
+		<-time.After(time.Duration(fresh.cfg.Core.ElectionTicks)*testTick + heartbeat + rollCall)
+		conf := w.status(w.leader()).Config
+		if _, there := conf.Member(old.id); there || !conf.IsVoter(fresh.id) {
+			t.Errorf("the configuration is %+v", conf)
+		}
+	})
+}
+
 // No device can take the place of a member that is alive.
 func TestNobodyReplacesTheLiving(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {

@@ -269,6 +269,7 @@ func (s *Server) tick() {
 	}
 	s.proposeMembership()
 	s.admitNext()
+	s.continueReplacements()
 	s.askToJoin()
 	s.saveCommitIfDue()
 }
