@@ -15,7 +15,8 @@
 //   - No two programs hold a lock at once, and no former holder writes after a later one (locks_test.go).
 //   - Each acknowledged job is done, has one ID, and is not handed out again afterwards (jobs_test.go).
 //   - If the status of a quiet cluster has settled on "fine", a write and a read through each member succeed. A write
-//     then also outlasts a short gap in all connections, and a power cut of all devices (quiet_test.go).
+//     then also outlasts a short gap in all connections, and a power cut of all devices. A device that has lost
+//     its log takes its old place (quiet_test.go).
 //   - After the last fault, all devices reach the same state.
 //
 // The seed chooses the cluster and feeds all chances, but the order of goroutines is free. So a failure may need many

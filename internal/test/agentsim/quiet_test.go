@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -27,7 +29,7 @@ func (w *world) settleTime() time.Duration { return 6*w.election() + 15*time.Sec
 func (w *world) recoveryTime() time.Duration { return w.stretch(time.Minute) + 2*time.Minute }
 
 // rest leaves the cluster quiet. In a busy round, the next election would hide what a single fault has left behind.
-// So a cluster that is fine then gets one more fault.
+// So a cluster that is fine then gets some more faults, one at a time.
 func (w *world) rest() {
 	w.network.setNoise(noise{})
 	repaired := w.dice.chance(70)
@@ -35,9 +37,13 @@ func (w *world) rest() {
 	if repaired {
 		w.repairAll()
 	}
-	if members := w.judgeStatus(); members != nil && repaired && !w.failed() {
-		oneOf(w.dice, w.writeThroughGap, w.bootAlone, w.rebootOne, w.rebootOne)(members)
-		w.judgeStatus()
+	members := w.judgeStatus()
+	for _, strike := range []func([]*device){w.rebootOne, w.writeThroughGap, w.bootAlone, w.loseLog} {
+		if members == nil || !repaired || w.failed() {
+			return
+		}
+		strike(members)
+		members = w.judgeStatus()
 	}
 }
 
@@ -58,6 +64,26 @@ func (w *world) judgeStatus() []*device {
 func (w *world) rebootOne(members []*device) {
 	time.Sleep(100 * time.Millisecond) // so that the write is on all cards
 	w.reboot(oneOf(w.dice, members...))
+}
+
+// loseLog boots a device without its log. It has to take its old place under a new ID, without the operator.
+func (w *world) loseLog(members []*device) {
+	d := oneOf(w.dice, members...)
+	before := d.status()
+	if len(votersOf(before)) < leastVoters {
+		return
+	}
+	d.cutPower()
+	d.card.forgetWrites()
+	w.must(os.Remove(filepath.Join(d.card.dir, logName)))
+	d.boot(0)
+	w.count("judged: lost logs")
+	w.await(d.name+" takes its old place", w.recoveryTime(), func() error {
+		if s := d.status(); s == nil || s.Node.State != "member" || isMember(s, before.Node.ID) {
+			return fmt.Errorf("it has not replaced %s", before.Node.ID)
+		}
+		return nil
+	})
 }
 
 // fineMembers returns the members of a device whose status says "fine", and still does a heartbeat later.

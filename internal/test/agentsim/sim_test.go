@@ -23,13 +23,13 @@ const (
 	rounds         = 4
 	faultsPerRound = 12
 	// enoughSeeds is the number of seeds that surely meet all that is expected.
-	enoughSeeds = 36
+	enoughSeeds = 16
 )
 
 // expected has counts without which a run would pass for the wrong reason.
 var expected = []string{
 	"faults: a card lost flushed writes", "judged: a status of fine", "judged: events of watches", "judged: jobs",
-	"judged: jobs in an outbox", "judged: lone boots", "judged: renewals of locks", "judged: transfers",
+	"judged: jobs in an outbox", "judged: lone boots", "judged: lost logs", "judged: renewals of locks", "judged: transfers",
 	"judged: writes through a gap", "members: added", "members: demoted", "members: removed", "members: renamed",
 }
 
