@@ -31,15 +31,17 @@ const (
 
 // Client calls one agent. It is safe for concurrent use. Every method ends when its context ends.
 // A call that needs the cluster waits for it until a second before the deadline of the context, but at
-// least for the agent's default of 10 s. That default also applies without a deadline.
+// least for the agent's default of 10 s. That default also applies without a deadline. WithTimeout sets another time.
 type Client struct {
 	socket   string
 	http     *http.Client
 	key      Key       // sent with changes of the state; an empty Text means no key
 	firstTry time.Time // of the Retry that has made this copy
 	leaving  bool
-	timeout  time.Duration // of WithTimeout; 0: only the deadline of the context counts
-	fence    *Fence        // sent with changes of keys; may be nil
+	fence    *Fence // sent with changes of keys; may be nil
+
+	timeout    time.Duration // of WithTimeout
+	hasTimeout bool          // if not, only the deadline of the context counts
 
 	arrivals *arrivals
 }
@@ -127,7 +129,7 @@ func (c *Client) send(ctx context.Context, r call) (*http.Response, error) {
 			req.Header.Set(api.HeaderKeySince, strconv.FormatUint(c.key.Since, 10))
 		}
 	}
-	if d := c.patience(ctx); d > agentTimeout {
+	if d := c.patience(ctx); d >= time.Millisecond {
 		req.Header.Set(api.HeaderTimeout, fmt.Sprintf("%dms", d.Milliseconds()))
 	}
 	if c.leaving {

@@ -73,7 +73,7 @@ func (c *Client) Retry(ctx context.Context, key Key, change func(ctx context.Con
 			return err
 		}
 	}
-	keyed := c.WithKey(key).WithTimeout(0) // a new try also makes up for a proposal that was lost
+	keyed := c.WithKey(key).WithTimeout(min(c.timeout, agentTimeout)) // a new try also makes up for a proposal that was lost
 	keyed.firstTry = began
 	_, hasDeadline := ctx.Deadline()
 	var unknown error // the error of the last try that may have taken effect

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"time"
 )
@@ -13,22 +12,30 @@ const (
 	answerMargin = time.Second
 )
 
-// WithTimeout returns a client whose calls wait for the cluster for d each, unless their context ends first. With 0,
-// or less than 10 s, they wait for the agent's default of 10 s. It suits a context that has no deadline, or that
+// WithTimeout returns a client whose calls wait for the cluster for d each, or until shortly before the deadline of
+// their context. With 0, they wait for the agent's default of 10 s. It suits a context that has no deadline, or that
 // covers more work than the call. The client shares the connections of c.
 func (c *Client) WithTimeout(d time.Duration) *Client {
 	timed := *c
-	timed.timeout = max(d, agentTimeout)
+	timed.timeout = d
+	timed.hasTimeout = true
 	return &timed
 }
 
-// patience returns how long the agent may wait for the cluster. A result below agentTimeout is not sent, so that a
-// short call keeps all of its time.
+// patience returns how long the agent may wait for the cluster. A result of 0 or less stands for its default.
 func (c *Client) patience(ctx context.Context) time.Duration {
 	deadline, ok := ctx.Deadline()
 	if !ok {
 		return c.timeout
 	}
-	left := time.Until(deadline) - answerMargin
-	return min(left, cmp.Or(c.timeout, left))
+	left := time.Until(deadline)
+	left -= min(answerMargin, left/10)
+	switch {
+	case c.hasTimeout:
+		return min(left, c.timeout)
+	case left > agentTimeout:
+		return left
+	default:
+		return 0 // a short call keeps all of its time, and ends with the error of its context
+	}
 }

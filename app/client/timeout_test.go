@@ -48,6 +48,8 @@ func TestCallsTellTheirDeadline(t *testing.T) {
 		told("a timeout alone", "60000ms")(c.WithTimeout(time.Minute).Get(t.Context(), "a", GetOptions{}))
 		told("a timeout before the deadline", "60000ms")(c.WithTimeout(time.Minute).Get(long, "a", GetOptions{}))
 		told("a timeout after the deadline", "179000ms")(c.WithTimeout(time.Hour).Get(long, "a", GetOptions{}))
+		told("a short timeout", "3000ms")(c.WithTimeout(3*time.Second).Get(t.Context(), "a", GetOptions{}))
+		told("a short timeout with its deadline", "2700ms")(c.WithTimeout(3*time.Second).Get(within(3*time.Second), "a", GetOptions{}))
 		told("the agent's default", "")(c.WithTimeout(0).Get(long, "a", GetOptions{}))
 		told("a renewal", "")(c.RenewLock(long, "a", 1))
 		told("a late renewal", "")(c.RenewLockLate(long, "a", 1))

@@ -20,7 +20,7 @@ func TestCommandsTellTheAgentTheirTimeout(t *testing.T) {
 		"data use a b --timeout 1h": time.Hour,
 		"data use a b":              0, // its default is for the work on the data
 		"data list a --timeout 1h":  0, // it turns to this device without a quorum
-		"put a b --timeout 10s":     0,
+		"put a b --timeout 9s":      9 * time.Second,
 	} {
 		told := make(chan string, 1)
 		agent := serveFake(t, "", func(w http.ResponseWriter, r *http.Request) {
