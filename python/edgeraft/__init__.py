@@ -37,12 +37,12 @@ _Object = TypeVar("_Object")
 SYSTEM_SOCKET = "/run/edgeraft/edgeraft.sock"
 
 
-def connect(path: str = "", timeout: float = 30) -> Edgeraft:
+def connect(path: str = "", timeout: float | None = 30) -> Edgeraft:
     """Returns a client of this device's agent, or of the one with this socket."""
     return Edgeraft(AsyncEdgeraft(Blocking(), path or _default_socket(), timeout))
 
 
-def connect_async(path: str = "", timeout: float = 30) -> AsyncEdgeraft:
+def connect_async(path: str = "", timeout: float | None = 30) -> AsyncEdgeraft:
     """Returns a client for asyncio."""
     from ._asyncio import Asyncio
 

@@ -22,7 +22,7 @@ from ._watch import AsyncWatch, Stream, read_commands, read_keys
 class AsyncEdgeraft:
     """The calls of `Edgeraft`, for asyncio."""
 
-    def __init__(self, io: Any, path: str, timeout: float) -> None:
+    def __init__(self, io: Any, path: str, timeout: float | None) -> None:
         self._agent = Agent(io, path, timeout)
 
     async def get(self, key: str, default: Any = None, *, stale: bool = False) -> Any:

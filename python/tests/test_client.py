@@ -100,6 +100,13 @@ class TestAgent(unittest.TestCase):
             er.propose(bytes(1 << 20))
         self.assertEqual(refused.exception.code, "too_large")
 
+    def test_a_timeout_may_be_endless(self):
+        for timeout in (None, float("inf")):
+            er = edgeraft.connect(timeout=timeout)
+            er[ME + "endless"] = str(timeout)
+            self.assertEqual(er[ME + "endless"], str(timeout))
+            self.assertEqual(asyncio.run(edgeraft.connect_async(timeout=timeout).get(ME + "endless")), str(timeout))
+
     def test_nothing_is_lost_or_repeated_while_the_agent_is_away(self):
         er = edgeraft.connect(timeout=120)
         er[ME + "n/0"] = 0
