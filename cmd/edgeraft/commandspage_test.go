@@ -15,6 +15,7 @@ func commandsPage() []byte {
 	p("%s\n%s\n", dashNote, memberNote)
 	p("Commands that ask the agent also have `--socket PATH`, `--config FILE` and `--timeout TIME` (default %v).", defaultTimeout)
 	p("A command waits that long for a leader. One with a default of its own gives up after 10s without a leader, unless you give `--timeout`.")
+	p("`lock` and `watch` wait for a leader whatever `--timeout` says, and `once` may take 5s more than it says.")
 	p("%s\n", keyNote)
 	p("Exit codes: 0 done, 1 the answer is no, 2 wrong usage, 3 the agent cannot be reached.")
 	for _, t := range tasks {
