@@ -78,7 +78,7 @@ func (w *world) loseLog(members []*device) {
 	w.must(os.Remove(filepath.Join(d.card.dir, logName)))
 	d.boot(0)
 	w.count("judged: lost logs")
-	w.await(d.name+" takes its old place", w.recoveryTime(), func() error {
+	w.await(d.name+" takes its old place", w.settleTime(), func() error {
 		if s := d.status(); s == nil || s.Node.State != "member" || isMember(s, before.Node.ID) {
 			return fmt.Errorf("it has not replaced %s", before.Node.ID)
 		}
