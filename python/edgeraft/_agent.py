@@ -8,13 +8,12 @@ import re
 import urllib.parse
 from typing import Any
 
-from ._http import FIRST_PAUSE, LAST_PAUSE, Answer, advice
+from ._http import FIRST_PAUSE, LAST_PAUSE, Answer, advice, finite
 from ._item import Error, to_error
 from ._lease import clock
 from ._notices import Outage
 
 AGENT_TIMEOUT = 10  # seconds for which the agent waits for the cluster, unless a request says otherwise
-LONGEST_TIMEOUT = 365 * 86400  # stands for no limit, because sockets and threads refuse an endless time
 # A request that failed with one of these codes is repeated.
 TRANSIENT = {"no_leader", "stopping", "too_many_requests", "too_many_keys", "outcome_unknown"}
 # These codes are the outcome of a change, also after an earlier try with an unknown outcome.
@@ -30,7 +29,7 @@ class Agent:
     def __init__(self, io: Any, path: str, timeout: float | None) -> None:
         self.io = io
         self.path = path
-        self.timeout: float = LONGEST_TIMEOUT if timeout is None else min(timeout, LONGEST_TIMEOUT)
+        self.timeout = finite(timeout)
         self.starting: set[Any] = set()  # the tasks that find where `commands` begins
         self.outage: Outage | None = Outage("stale reads may miss newer values")
         self._reached = False

@@ -19,6 +19,7 @@ from ._lease import Lost, clock
 FIRST_PAUSE, LAST_PAUSE = 0.1, 5.0  # seconds between two tries. The pause doubles each time.
 READ_BYTES = 1 << 16
 MAX_BYTES = 16 << 20  # of an answer or event that is not read yet; beyond this the connection ends
+ENDLESS = 365 * 86400  # seconds that stand for no limit, because sockets and threads refuse infinity
 T = TypeVar("T")
 
 
@@ -120,7 +121,7 @@ class ThreadWakeup:
 
     def wait(self, seconds: Optional[float]) -> bool:
         with contextlib.suppress(queue.Empty):
-            return self._tokens.get(timeout=None if seconds is None else max(seconds, 0))
+            return self._tokens.get(timeout=None if seconds is None else max(finite(seconds), 0))
         return False
 
 
@@ -178,7 +179,7 @@ class Blocking:
         time.sleep(seconds)
 
     async def until(self, event: threading.Event, seconds: Optional[float]) -> bool:
-        return event.wait(seconds)
+        return event.wait(None if seconds is None else finite(seconds))
 
     def start(self, task: Coroutine[Any, Any, None]) -> Callable[[], object]:
         threading.Thread(target=run, args=(task,), daemon=True).start()
@@ -200,6 +201,10 @@ class Blocking:
             with contextlib.suppress(RuntimeError):  # the program is ending
                 _thread.start_new_thread(function, ())
         return defer
+
+
+def finite(seconds: Optional[float]) -> float:
+    return ENDLESS if seconds is None else min(seconds, ENDLESS)
 
 
 def left(deadline: Optional[float]) -> Optional[float]:

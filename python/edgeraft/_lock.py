@@ -7,7 +7,7 @@ import json
 import threading
 from typing import Any, Callable, Union
 
-from ._agent import Agent, Query, milliseconds, route
+from ._agent import AGENT_TIMEOUT, Agent, Query, milliseconds, route
 from ._http import FIRST_PAUSE, Blocking, run
 from ._item import Error
 from ._lease import LONGEST_WAIT, Lease, clock
@@ -76,9 +76,11 @@ class Tenure:
     async def _acquire(self, ttl: float | None, until: float | None) -> bool:
         """Asks for the lock once and returns whether this program owns it."""
         wait = ASK_SECONDS if until is None else min(max(until - clock(), 0), ASK_SECONDS)
+        timeout = min(wait + 0.9 * self._agent.timeout, AGENT_TIMEOUT)  # the agent gives up first, because it knows the reason
+        query = {"ttl": milliseconds(ttl), "wait": milliseconds(wait), "timeout": milliseconds(max(timeout, 0.001))}
         asked = clock()
         try:
-            request = self._ask(self._agent, "acquire", asked + self._agent.timeout, ttl=milliseconds(ttl), wait=milliseconds(wait))
+            request = self._ask(self._agent, "acquire", asked + wait + self._agent.timeout, **query)
             lock = await self._io.shielded(request, self._give_back)
         except Error as error:
             is_held = error.code in ("lock_held", "lock_lost")

@@ -106,6 +106,8 @@ class TestAgent(unittest.TestCase):
             er[ME + "endless"] = str(timeout)
             self.assertEqual(er[ME + "endless"], str(timeout))
             self.assertEqual(asyncio.run(edgeraft.connect_async(timeout=timeout).get(ME + "endless")), str(timeout))
+        with er.watch(ME + "endless") as watch:
+            self.assertEqual(watch.get(float("inf")).value, "inf")
 
     def test_nothing_is_lost_or_repeated_while_the_agent_is_away(self):
         er = edgeraft.connect(timeout=120)

@@ -25,6 +25,17 @@ class TestLocks(AgentTest):
             pass
         self.assertEqual(asked, ["acquire", "renew", "renew", "release"])
 
+    def test_the_agent_gives_up_before_the_program(self):
+        asked = []
+
+        async def ask(tenure, agent, action, deadline, **query):
+            asked.append((query["wait"], query["timeout"], deadline))
+            raise edgeraft.Error("removed", "")
+
+        with mock.patch.object(Tenure, "_ask", ask), mock.patch("edgeraft._lock.clock", return_value=100):
+            self.fails("removed", edgeraft.connect(timeout=1).lock("boiler", wait=2).__enter__)
+        self.assertEqual(asked, [("2000ms", "2900ms", 103)])
+
     def test_lost(self):
         for answer in {"token": 7, "successor": "attic"}, edgeraft.Error("lock_lost", ""), edgeraft.Error("unreachable", ""):
             asked, held = [], threading.Event()
