@@ -10,7 +10,7 @@ import threading
 from typing import Any, Callable, NamedTuple
 
 from ._agent import Agent, milliseconds, route
-from ._http import Blocking, run
+from ._http import Blocking, finite, run
 from ._item import Error
 from ._lease import Lease, clock
 from ._session import TRY_SECONDS
@@ -100,7 +100,7 @@ class Attempt:
 
     def _after(self, seconds: float | None, function: Callable[[], None]) -> None:
         def call() -> None:
-            if not self._ended.wait(seconds):
+            if not self._ended.wait(finite(seconds)):
                 function()
 
         if seconds is not None:

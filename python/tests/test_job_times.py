@@ -60,7 +60,8 @@ class TestJobTimes(OwnAgentTest):
         asyncio.run(main())
         self.assertEqual(self.states(), ["failed"])
 
-    def test_close_with_a_time_to_finish(self):
+    @mock.patch("threading.excepthook")
+    def test_close_with_a_time_to_finish(self, crash_of_a_thread):
         for value in "in time", "too slow":
             self.queue.put(value, attempts=1)
         for job in (worker := self.queue.worker()):
@@ -69,6 +70,8 @@ class TestJobTimes(OwnAgentTest):
                 self.assertFalse(job.lost.is_set())
         for job in (worker := self.queue.worker()):
             with job:
+                worker.close(finish=float("inf"))
                 worker.close(finish=0.01)
                 self.assertTrue(job.lost.wait(PATIENCE))
         self.assertEqual([(job.value, job.state) for job in self.queue.jobs()], [("too slow", "waiting")])
+        crash_of_a_thread.assert_not_called()
