@@ -219,13 +219,17 @@ func TestSlowCallersOnTheRouteTable(t *testing.T) {
 	testenv.Slow(t)
 	s, token := serveFull(t)
 	s.putSmallKeys(115_000)
+	unreadable, _, err := s.server.outbox.Read("x", 0, 1, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
 	// These queries get the largest answers. A new GET fails the test until it has a query that works.
 	queries := map[string][]string{
 		"/v1/kv":                  {"prefix=m/", "prefix=x"},
 		"/v1/watch":               {"current=true", fmt.Sprint("from=", s.history.floor+5000)},
 		"/v1/events":              {"from=1"},
 		"/v1/queues/x/take":       {"lock=held&token=" + token},
-		"GET /v1/queues/x/outbox": {"after=1"},
+		"GET /v1/queues/x/outbox": {fmt.Sprint("after=", unreadable[0].Number)},
 		"/v1/locks/x/acquire":     {"wait=0s"},
 	}
 	routes := routesOnX()

@@ -45,12 +45,12 @@ func readTree(f io.ReaderAt, size int64, visit func(bucket []byte, e element)) e
 
 // salvageTree is readTree. At its end, it also visits the values that the transaction before had in the place of each
 // unreadable page. That helps where a power cut does its damage: each transaction writes the root and a path of
-// branches anew, and leaves the old ones intact.
+// branches anew, and leaves the old ones intact. Last come the values of all other leaves, without a bucket.
 func salvageTree(f io.ReaderAt, size int64, visit func(bucket []byte, e element)) error {
 	w := walker{f: f, visit: visit}
 	damage := w.newest(size)
-	if len(w.lost) == 0 {
-		return damage
+	if damage == nil {
+		return nil
 	}
 	before := walker{f: f, visit: func(bucket []byte, e element) {
 		if slices.ContainsFunc(w.lost, func(s span) bool { return s.covers(bucket, e.key) }) {
@@ -60,7 +60,25 @@ func salvageTree(f io.ReaderAt, size int64, visit func(bucket []byte, e element)
 	if m, whole, _ := readMeta(f, int64(w.txid+1)%2); whole && m.txid == w.txid-1 { // bbolt uses the two in turn
 		_ = before.transaction(m, size) // the first damage is the one to report
 	}
+	w.strayLeaves()
 	return damage
+}
+
+// strayLeaves visits the leaves that the walk has not reached. They are free, or lie below a damaged branch.
+func (w *walker) strayLeaves() {
+	for id, seen := range w.seen {
+		if seen {
+			continue
+		}
+		page, err := w.load(uint64(id))
+		if err != nil || order.Uint16(page[8:]) != leafPage {
+			continue
+		}
+		elements, _ := parse(page, span{bucket: []byte{}}) // a free page may have any content
+		for _, e := range elements {
+			w.visit(nil, e)
+		}
+	}
 }
 
 func (w *walker) newest(size int64) error {
@@ -215,8 +233,23 @@ func (w *walker) bucket(b element, depth int) error {
 	return err
 }
 
-// read returns a page with its overflow pages.
+// read is load for a page of the tree, which may be used only once.
 func (w *walker) read(id uint64) ([]byte, error) {
+	page, err := w.load(id)
+	if err != nil {
+		return nil, err
+	}
+	for i := id; i < id+uint64(len(page)/pageSize); i++ {
+		if w.seen[i] {
+			return nil, fmt.Errorf("page %d is used twice", i)
+		}
+		w.seen[i] = true
+	}
+	return page, nil
+}
+
+// load returns a page with its overflow pages.
+func (w *walker) load(id uint64) ([]byte, error) {
 	pages := uint64(len(w.seen))
 	if id < 2 || id >= pages {
 		return nil, fmt.Errorf("page %d is none of the %d", id, pages)
@@ -228,12 +261,6 @@ func (w *walker) read(id uint64) ([]byte, error) {
 	run := 1 + uint64(order.Uint32(header[12:]))
 	if got := order.Uint64(header[:]); got != id || run > maxRun || run > pages-id {
 		return nil, fmt.Errorf("page %d says that it is page %d and has %d pages", id, got, run)
-	}
-	for i := id; i < id+run; i++ {
-		if w.seen[i] {
-			return nil, fmt.Errorf("page %d is used twice", i)
-		}
-		w.seen[i] = true
 	}
 	page := make([]byte, run*pageSize)
 	if _, err := w.f.ReadAt(page, int64(id)*pageSize); err != nil {

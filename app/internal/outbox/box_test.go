@@ -290,7 +290,7 @@ func TestADamagedPageCostsOnlyItsJobs(t *testing.T) {
 		seen[kind]++
 		t.Logf("page %d (%s): %d of %d jobs are lost", id, kind, lost, len(jobs))
 		switch kind {
-		case "leaf", "overflow":
+		case "leaf", "overflow", "branch":
 			if lost > hit[id] {
 				t.Errorf("page %d (%s) has %d jobs, but %d are lost", id, kind, hit[id], lost)
 			}

@@ -63,7 +63,7 @@ func (b *Box) admitArrivals() (admitted []*arrival) {
 		}
 		l := lineOf(lines, a.Queue, a.User)
 		a.Series = l.series
-		a.Number = l.last + 1
+		a.Number = l.nextNumber()
 		lines[a.Queue] = l.with(a.Job)
 		admitted = append(admitted, a)
 	}
@@ -77,7 +77,10 @@ func (b *Box) store(admitted []*arrival) {
 		return
 	}
 	var forgotten []digest
-	err := b.commit(func(in buckets) (err error) {
+	err := b.commit(func(in buckets, lines map[string]Line) (err error) {
+		for _, a := range admitted {
+			lines[a.Queue] = lineOf(lines, a.Queue, a.User).with(a.Job)
+		}
 		forgotten, err = writeJobs(in, admitted, b.lastReceipt)
 		return err
 	})
@@ -138,8 +141,9 @@ func writeJobs(in buckets, jobs []*arrival, lastReceipt uint64) (forgotten []dig
 	return forgotten, nil
 }
 
-// commit makes a change durable, which may be nil, and also removes the forwarded jobs. The caller holds writing.
-func (b *Box) commit(change func(buckets) error) error {
+// commit makes a change durable, which may be nil, and also removes the forwarded jobs. The change is made to the
+// buckets, and to a copy of the lines. The caller holds writing.
+func (b *Box) commit(change func(buckets, map[string]Line) error) error {
 	b.mu.Lock()
 	lines := maps.Clone(b.lines)
 	err := b.failure
@@ -156,10 +160,13 @@ func (b *Box) commit(change func(buckets) error) error {
 				return err
 			}
 		}
-		if change == nil {
-			return nil
+		after := maps.Clone(lines)
+		if change != nil {
+			if err := change(in, after); err != nil {
+				return err
+			}
 		}
-		return change(in)
+		return writeBounds(in[linesBucket], after)
 	}
 	if db := b.db.Load(); db != nil {
 		err = update(db, write)
@@ -243,7 +250,8 @@ func (b *Box) Drop(queue string) (int, error) {
 		return 0, b.unread
 	}
 	var keys map[digest]bool
-	err := b.commit(func(in buckets) error {
+	err := b.commit(func(in buckets, lines map[string]Line) error {
+		delete(lines, queue)
 		keys = keysOf(in, l)
 		if err := removeReceipts(in, keys); err != nil {
 			return err

@@ -1,7 +1,6 @@
 package outbox
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -63,7 +62,7 @@ func update(db *bolt.DB, change func(buckets) error) error {
 	return guard(func() error {
 		return db.Update(func(tx *bolt.Tx) error {
 			all := buckets{}
-			for _, name := range []string{jobsBucket, keysBucket} {
+			for _, name := range []string{jobsBucket, keysBucket, linesBucket} {
 				b, err := tx.CreateBucketIfNotExists([]byte(name))
 				if err != nil {
 					return err
@@ -144,7 +143,7 @@ func (b *Box) load(walk Walk) error {
 	return b.attach()
 }
 
-// scan counts each intact record, and passes it to keep.
+// scan counts each intact record, and passes it to keep. So it does with the values without a bucket, unchecked.
 func (b *Box) scan(walk Walk, keep func(bucket, key, value []byte)) error {
 	f, err := os.OpenFile(b.path, os.O_RDWR, 0)
 	if err != nil {
@@ -164,7 +163,9 @@ func (b *Box) scan(walk Walk, keep func(bucket, key, value []byte)) error {
 	clear(b.receipts)
 	var bad error
 	err = walk(f, info.Size(), func(bucket, key, value []byte) {
-		if err := b.count(string(bucket), key, value); err == nil {
+		if bucket == nil {
+			keep(nil, key, value)
+		} else if err := b.count(string(bucket), key, value); err == nil {
 			keep(bucket, key, value)
 		} else if !errors.Is(bad, errVersion) {
 			bad = err
@@ -187,6 +188,9 @@ func (b *Box) count(bucket string, key, value []byte) error {
 		}
 		return err
 	}
+	if bucket == linesBucket {
+		return decode(key, value, new(bounds))
+	}
 	var r receipt
 	if err := decode(key, value, &r); err != nil {
 		return err
@@ -197,32 +201,6 @@ func (b *Box) count(bucket string, key, value []byte) error {
 	b.receipts[r.Key] = r.Sum
 	b.lastReceipt = binary.BigEndian.Uint64(key)
 	return nil
-}
-
-// salvage sets a damaged file aside, and replaces it by one with the records that can still be read.
-func (b *Box) salvage(walk Walk) error {
-	err := build(b.path, func(in buckets) (failed error) {
-		err := b.scan(walk, func(name, key, value []byte) {
-			if failed == nil {
-				failed = in[string(name)].Put(key, bytes.Clone(value))
-			}
-		})
-		if errors.Is(err, errDamaged) {
-			return failed
-		}
-		return errors.Join(err, failed)
-	})
-	if err != nil {
-		return fmt.Errorf("%w, and cannot be replaced: %w", errDamaged, err)
-	}
-	if err := os.RemoveAll(b.path + damagedSuffix); err != nil {
-		return err
-	}
-	// After a rename, a power cut could leave no file at path.
-	if err := os.Link(b.path, b.path+damagedSuffix); err != nil {
-		return err
-	}
-	return os.Rename(b.path+newSuffix, b.path)
 }
 
 func (b *Box) view(read func(*bolt.Tx) error) error {

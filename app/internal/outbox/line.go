@@ -43,6 +43,13 @@ func lineOf(lines map[string]Line, name string, user []string) Line {
 	return l
 }
 
+func (l Line) nextNumber() uint64 {
+	if l.last == 0 {
+		return startNumber()
+	}
+	return l.last + 1
+}
+
 func (l Line) with(j Job) Line {
 	if l.last == 0 {
 		l.gone = j.Number - 1

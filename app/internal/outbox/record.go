@@ -14,6 +14,7 @@ const (
 	version     = 1
 	jobsBucket  = "jobs"
 	keysBucket  = "keys"
+	linesBucket = "lines"
 	numberBytes = 8
 	// jobOverhead is about what the file needs for a job, beside its queue's name, its command and its key.
 	jobOverhead = 64

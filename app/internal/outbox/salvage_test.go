@@ -1,0 +1,133 @@
+package outbox
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+
+	bolt "go.etcd.io/bbolt"
+)
+
+// addTo adds jobs of a quarter of a page in one commit, so that few of them make a deep tree.
+func addTo(t *testing.T, b *Box, queue, text string, n int) {
+	put := func(i int) Put {
+		return Put{Job: Job{Queue: queue, Command: fmt.Appendf(nil, "%s %-800d", text, i)}}
+	}
+	for i := range n - 1 {
+		b.arrivals = append(b.arrivals, &arrival{Put: put(i)})
+	}
+	must(t, b.Add(put(n-1)))
+}
+
+func waitingIn(t *testing.T, b *Box) (texts []string) {
+	for _, l := range b.State().Lines {
+		jobs, _, err := b.Read(l.Queue, 0, -1, MaxBytes)
+		must(t, err)
+		for _, j := range jobs {
+			texts = append(texts, l.Queue+" "+string(bytes.TrimSpace(j.Command)))
+		}
+	}
+	return texts
+}
+
+func TestADamagedBranchCostsNoJobAndBringsNoneBack(t *testing.T) {
+	t.Parallel()
+	whole := open(t, nil)
+	addTo(t, whole, "e", "frees the pages that are used first", 400)
+	addTo(t, whole, "a", "kept", 900)
+	addTo(t, whole, "b", "of an earlier line", 20)
+	addTo(t, whole, "c", "dropped", 20)
+	addTo(t, whole, "d", "kept", 900)
+	for _, queue := range []string{"e", "c", "b"} {
+		_, err := whole.Drop(queue)
+		must(t, err)
+		must(t, whole.view(func(tx *bolt.Tx) error {
+			if left := boundsOf(tx.Bucket([]byte(linesBucket)), queue); left != (bounds{}) {
+				t.Errorf("the dropped queue %s has the bounds %+v", queue, left)
+			}
+			return nil
+		}))
+	}
+	addTo(t, whole, "b", "kept", 20)
+	front, _, err := whole.Read("a", 0, 100, MaxBytes)
+	must(t, err)
+	whole.Forwarded(whole.State().Lines[0], front)
+	addTo(t, whole, "z", "kept", 1)
+	addTo(t, whole, "z", "of the newest commit", 1)
+	content := contentOf(t, whole)
+	want := waitingIn(t, whole)
+
+	branches := 0
+	for id, kind := range pagesInUse(t, whole) {
+		if kind != "branch" {
+			continue
+		}
+		branches++
+		damaged := bytes.Clone(content)
+		clear(damaged[id*pageSize:][:pageSize])
+		b := open(t, damaged)
+		if got := waitingIn(t, b); !slices.Equal(got, want) || b.Damaged() == "" {
+			t.Errorf("page %d: %d jobs in place of %d, beside %q", id, len(got), len(want), b.Damaged())
+		}
+	}
+	if branches < 4 || !bytes.Contains(content, []byte("of an earlier line 10 ")) {
+		t.Errorf("the file has only %d branches, or no dropped job in a free page", branches)
+	}
+}
+
+func TestOnlyStraysThatSurelyWaitAreKept(t *testing.T) {
+	t.Parallel()
+	const first = leastStart + 10
+	b := open(t, nil)
+	must(t, b.create(func(in buckets) error {
+		must(t, put(in[linesBucket], []byte("q"), bounds{first - 1, first + 2}))
+		must(t, put(in[linesBucket], []byte("old"), bounds{0, 5}))
+		must(t, put(in[jobsBucket], jobKey("q", first+2), Job{Command: []byte("in the tree")}))
+		found := strays{}
+		for _, j := range []Job{
+			{Queue: "q", Number: first - 1, Command: []byte("forwarded")},
+			{Queue: "q", Number: first, Command: []byte("waits")},
+			{Queue: "q", Number: first, Command: []byte("waits")},
+			{Queue: "q", Number: first + 1, Command: []byte("one of two")},
+			{Queue: "q", Number: first + 1, Command: []byte("the other")},
+			{Queue: "q", Number: first + 1, Command: []byte("the other")},
+			{Queue: "q", Number: first + 2, Command: []byte("of a failed commit")},
+			{Queue: "q", Number: first + 3, Command: []byte("of a failed commit")},
+			{Queue: "dropped", Number: first, Command: []byte("without a line")},
+			{Queue: "old", Number: 1, Command: []byte("of any line of release 0.6")},
+		} {
+			key := jobKey(j.Queue, j.Number)
+			value, err := encode(key, j)
+			must(t, err)
+			found.add(in, key, value)
+		}
+		return found.store(in)
+	}))
+	if got := waitingIn(t, open(t, contentOf(t, b))); !slices.Equal(got, []string{"q waits", "q in the tree"}) {
+		t.Errorf("the file has %q", got)
+	}
+}
+
+func TestAFileWithoutBoundsGoesOn(t *testing.T) {
+	t.Parallel()
+	db, err := openBolt(open(t, nil).path)
+	must(t, err)
+	must(t, db.Update(func(tx *bolt.Tx) error { // as release 0.6 writes it
+		jobs, err := tx.CreateBucket([]byte(jobsBucket))
+		must(t, err)
+		_, err = tx.CreateBucket([]byte(keysBucket))
+		must(t, err)
+		return put(jobs, jobKey("q", 1), Job{Command: []byte("old"), Series: []byte("s")})
+	}))
+	content, err := os.ReadFile(db.Path())
+	must(t, errors.Join(err, db.Close()))
+	b := open(t, content)
+	must(t, b.Add(putOf("new")))
+	again := open(t, contentOf(t, b))
+	if got := waitingIn(t, again); !slices.Equal(got, []string{"q old", "q new"}) || b.Damaged()+again.Damaged() != "" {
+		t.Errorf("the file has %q, beside %q and %q", got, b.Damaged(), again.Damaged())
+	}
+}
