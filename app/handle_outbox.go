@@ -26,13 +26,15 @@ type OutboxFile struct {
 	Path string
 	// Walk is boltlog.Walk.
 	Walk func(f io.ReaderAt, size int64, visit func(bucket, key, value []byte)) error
+	// Leaves is boltlog.Leaves. Without it, a damaged branch of the file costs the jobs below it.
+	Leaves func(f io.ReaderAt, size int64, visit func(key, value []byte))
 }
 
 func (f *OutboxFile) open() *outbox.Box {
 	if f == nil {
 		return nil
 	}
-	return outbox.Open(f.Path, f.Walk)
+	return outbox.Open(f.Path, outbox.Reader{Walk: f.Walk, Leaves: f.Leaves})
 }
 
 var errNoOutbox = fail(http.StatusConflict, api.CodeConflict,

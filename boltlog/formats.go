@@ -36,8 +36,7 @@ func (c *content) otherFormat() error {
 // may have the file open. visit may keep its arguments.
 //
 // With ErrDamaged, visit has got the values that can still be reached. They are followed by those that the
-// transaction before had in the place of an unreadable page. Last come the values of all other leaves, with a nil
-// bucket. Those may have been deleted, or never have been committed.
+// transaction before had in the place of an unreadable page.
 func Walk(f io.ReaderAt, size int64, visit func(bucket, key, value []byte)) error {
 	if size > MaxFileSize {
 		return fmt.Errorf("%w: it has %d bytes, the most is %d", ErrDamaged, size, MaxFileSize)

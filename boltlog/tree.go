@@ -45,12 +45,12 @@ func readTree(f io.ReaderAt, size int64, visit func(bucket []byte, e element)) e
 
 // salvageTree is readTree. At its end, it also visits the values that the transaction before had in the place of each
 // unreadable page. That helps where a power cut does its damage: each transaction writes the root and a path of
-// branches anew, and leaves the old ones intact. Last come the values of all other leaves, without a bucket.
+// branches anew, and leaves the old ones intact.
 func salvageTree(f io.ReaderAt, size int64, visit func(bucket []byte, e element)) error {
 	w := walker{f: f, visit: visit}
 	damage := w.newest(size)
-	if damage == nil {
-		return nil
+	if len(w.lost) == 0 {
+		return damage
 	}
 	before := walker{f: f, visit: func(bucket []byte, e element) {
 		if slices.ContainsFunc(w.lost, func(s span) bool { return s.covers(bucket, e.key) }) {
@@ -60,25 +60,7 @@ func salvageTree(f io.ReaderAt, size int64, visit func(bucket []byte, e element)
 	if m, whole, _ := readMeta(f, int64(w.txid+1)%2); whole && m.txid == w.txid-1 { // bbolt uses the two in turn
 		_ = before.transaction(m, size) // the first damage is the one to report
 	}
-	w.strayLeaves()
 	return damage
-}
-
-// strayLeaves visits the leaves that the walk has not reached. They are free, or lie below a damaged branch.
-func (w *walker) strayLeaves() {
-	for id, seen := range w.seen {
-		if seen {
-			continue
-		}
-		page, err := w.load(uint64(id))
-		if err != nil || order.Uint16(page[8:]) != leafPage {
-			continue
-		}
-		elements, _ := parse(page, span{bucket: []byte{}}) // a free page may have any content
-		for _, e := range elements {
-			w.visit(nil, e)
-		}
-	}
 }
 
 func (w *walker) newest(size int64) error {
@@ -233,9 +215,9 @@ func (w *walker) bucket(b element, depth int) error {
 	return err
 }
 
-// read is load for a page of the tree, which may be used only once.
+// read is readPage for a page of the tree, which may be used only once.
 func (w *walker) read(id uint64) ([]byte, error) {
-	page, err := w.load(id)
+	page, err := readPage(w.f, id, uint64(len(w.seen)))
 	if err != nil {
 		return nil, err
 	}
@@ -248,14 +230,13 @@ func (w *walker) read(id uint64) ([]byte, error) {
 	return page, nil
 }
 
-// load returns a page with its overflow pages.
-func (w *walker) load(id uint64) ([]byte, error) {
-	pages := uint64(len(w.seen))
+// readPage returns a page with its overflow pages, which have to lie within a number of pages.
+func readPage(f io.ReaderAt, id, pages uint64) ([]byte, error) {
 	if id < 2 || id >= pages {
 		return nil, fmt.Errorf("page %d is none of the %d", id, pages)
 	}
 	var header [headerLen]byte
-	if _, err := w.f.ReadAt(header[:], int64(id)*pageSize); err != nil {
+	if _, err := f.ReadAt(header[:], int64(id)*pageSize); err != nil {
 		return nil, fmt.Errorf("read page %d: %w", id, err)
 	}
 	run := 1 + uint64(order.Uint32(header[12:]))
@@ -263,7 +244,7 @@ func (w *walker) load(id uint64) ([]byte, error) {
 		return nil, fmt.Errorf("page %d says that it is page %d and has %d pages", id, got, run)
 	}
 	page := make([]byte, run*pageSize)
-	if _, err := w.f.ReadAt(page, int64(id)*pageSize); err != nil {
+	if _, err := f.ReadAt(page, int64(id)*pageSize); err != nil {
 		return nil, fmt.Errorf("read page %d: %w", id, err)
 	}
 	return page, nil

@@ -133,7 +133,7 @@ func (a *agent) outboxFile() *app.OutboxFile {
 	if a.volatile {
 		return nil
 	}
-	return &app.OutboxFile{Path: filepath.Join(a.cfg.DataDir, "outbox.db"), Walk: boltlog.Walk}
+	return &app.OutboxFile{Path: filepath.Join(a.cfg.DataDir, "outbox.db"), Walk: boltlog.Walk, Leaves: boltlog.Leaves}
 }
 
 // keysChanged is called after each change of the keys and values.

@@ -13,11 +13,24 @@ const leastStart = 1 << 51
 // startNumber is random, so that no job of an earlier line of the queue lies within the bounds of a new one.
 func startNumber() uint64 { return leastStart + rand.Uint64N(leastStart) }
 
-// bounds says which jobs of a queue wait. Without a branch of the tree, nothing else tells them from the forwarded
-// and dropped jobs in free pages.
+// bounds says which jobs of a queue wait. bbolt's pages have no checksum, so nothing else shows that a damaged branch
+// hides jobs, or tells those from the forwarded and dropped ones in free pages.
 type bounds struct {
 	Gone uint64 `cbor:"1,keyasint"`
 	Last uint64 `cbor:"2,keyasint"`
+	Jobs int    `cbor:"3,keyasint"` // a salvaged file has gaps
+}
+
+func (l Line) bounds() bounds { return bounds{Gone: l.gone, Last: l.last, Jobs: l.Jobs} }
+
+// agree reports whether the jobs that a file has yielded are those that it has recorded.
+func agree(recorded map[string]bounds, found map[string]Line) bool {
+	for queue, b := range recorded {
+		if found[queue].Jobs != b.Jobs {
+			return false
+		}
+	}
+	return true
 }
 
 // covers is false for each line that release 0.6 has begun, because all of those count from 1.
@@ -40,19 +53,18 @@ func writeBounds(in *bolt.Bucket, lines map[string]Line) error {
 		}
 	}
 	for queue, l := range lines {
-		if now := (bounds{l.gone, l.last}); l.Jobs > 0 && now != boundsOf(in, queue) {
-			if err := put(in, []byte(queue), now); err != nil {
-				return err
-			}
+		key := []byte(queue)
+		if stored, _ := decodeBounds(key, in.Get(key)); l.Jobs == 0 || stored == l.bounds() { // an error means no record
+			continue
+		}
+		if err := put(in, key, l.bounds()); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// boundsOf returns empty bounds for a queue without a record.
-func boundsOf(in *bolt.Bucket, queue string) (b bounds) {
-	if decode([]byte(queue), in.Get([]byte(queue)), &b) != nil {
-		return bounds{}
-	}
-	return b
+func decodeBounds(key, value []byte) (b bounds, err error) {
+	err = decode(key, value, &b)
+	return b, err
 }

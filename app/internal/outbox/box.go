@@ -61,12 +61,12 @@ type Refusal struct {
 }
 
 // Open reads the outbox at path, if there is one. A file that cannot be used shows in State.
-func Open(path string, walk Walk) *Box {
+func Open(path string, read Reader) *Box {
 	b := &Box{
 		Begun: wakeup.New(), path: path, moved: make(chan struct{}),
 		lines: map[string]Line{}, receipts: map[digest]uint32{}, claims: map[string]chan struct{}{},
 	}
-	if err := b.load(walk); err != nil {
+	if err := b.load(read); err != nil {
 		clear(b.lines)
 		b.unread = b.fail(err)
 	}

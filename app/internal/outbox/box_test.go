@@ -30,7 +30,7 @@ func open(t *testing.T, content []byte) *Box {
 	if content != nil {
 		must(t, os.WriteFile(path, content, 0o600))
 	}
-	b := Open(path, boltlog.Walk)
+	b := Open(path, Reader{Walk: boltlog.Walk, Leaves: boltlog.Leaves})
 	t.Cleanup(func() { must(t, b.Close()) })
 	return b
 }

@@ -15,8 +15,8 @@
 //
 //	jobs   queue, a zero byte, number in the line  ->  Job
 //	keys   number in the order of arrival          ->  receipt of a caller's idempotency key
-//	lines  queue                                   ->  bounds of the numbers of its jobs
+//	lines  queue                                   ->  bounds of the numbers of its jobs, and their count
 //
 // Numbers have 8 bytes, big-endian. A value is a version byte, CBOR, and a CRC-32 of the key and those two.
-// The bounds serve only the salvage of a damaged file. A file of release 0.6 gets them with its next commit.
+// The bounds serve only to notice damage and to salvage the file. A file of release 0.6 gets them with its next commit.
 package outbox

@@ -32,8 +32,13 @@ var (
 	errPanicked = errors.New("the file is damaged or unreadable")
 )
 
-// Walk reads a bbolt file without bbolt, which would end the process over a damaged page. It is boltlog.Walk.
-type Walk func(f io.ReaderAt, size int64, visit func(bucket, key, value []byte)) error
+// Reader reads a bbolt file without bbolt, which would end the process over a damaged page.
+type Reader struct {
+	// Walk is boltlog.Walk.
+	Walk func(f io.ReaderAt, size int64, visit func(bucket, key, value []byte)) error
+	// Leaves is boltlog.Leaves, or nil.
+	Leaves func(f io.ReaderAt, size int64, visit func(key, value []byte))
+}
 
 func openBolt(path string) (db *bolt.DB, err error) {
 	err = guard(func() error {
@@ -126,25 +131,35 @@ func (b *Box) attach() error {
 }
 
 // load reads the file, if there is one. Only Open calls it.
-func (b *Box) load(walk Walk) error {
-	count := func() error { return b.scan(walk, func(_, _, _ []byte) {}) }
-	err := count()
+func (b *Box) load(read Reader) error {
+	count := func(f io.ReaderAt, size int64) error {
+		_, err := b.scan(read, f, size, func(_, _, _ []byte) {})
+		return err
+	}
+	err := b.withFile(count)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if errors.Is(err, errDamaged) {
-		if err = b.salvage(walk); err == nil {
-			err = count() // the records of a damaged file come in any order
+	damaged := errors.Is(err, errDamaged)
+	if damaged {
+		if err = b.salvage(read); err == nil {
+			err = b.withFile(count) // the records of a damaged file come in any order
 		}
 	}
 	if err != nil {
 		return err
 	}
-	return b.attach()
+	if err := b.attach(); err != nil {
+		return err
+	}
+	if damaged {
+		_ = b.commit(nil) // for the bounds; State shows a failure, and a full card may have room later
+	}
+	return nil
 }
 
-// scan counts each intact record, and passes it to keep. So it does with the values without a bucket, unchecked.
-func (b *Box) scan(walk Walk, keep func(bucket, key, value []byte)) error {
+// withFile passes the file to use, as it is on the card.
+func (b *Box) withFile(use func(f io.ReaderAt, size int64) error) error {
 	f, err := os.OpenFile(b.path, os.O_RDWR, 0)
 	if err != nil {
 		return err
@@ -159,25 +174,33 @@ func (b *Box) scan(walk Walk, keep func(bucket, key, value []byte)) error {
 	if err != nil {
 		return err
 	}
+	return use(f, info.Size())
+}
+
+// scan counts each intact job and receipt, and passes it to keep. It returns the bounds by queue, also with errDamaged.
+func (b *Box) scan(read Reader, f io.ReaderAt, size int64, keep func(bucket, key, value []byte)) (map[string]bounds, error) {
 	clear(b.lines)
 	clear(b.receipts)
+	recorded := map[string]bounds{}
 	var bad error
-	err = walk(f, info.Size(), func(bucket, key, value []byte) {
-		if bucket == nil {
-			keep(nil, key, value)
-		} else if err := b.count(string(bucket), key, value); err == nil {
+	err := read.Walk(f, size, func(bucket, key, value []byte) {
+		var err error
+		if string(bucket) == linesBucket {
+			recorded[string(key)], err = decodeBounds(key, value)
+		} else if err = b.count(string(bucket), key, value); err == nil {
 			keep(bucket, key, value)
-		} else if !errors.Is(bad, errVersion) {
+		}
+		if err != nil && !errors.Is(bad, errVersion) {
 			bad = err
 		}
 	})
 	switch {
 	case errors.Is(bad, errVersion):
-		return bad
-	case err != nil || bad != nil:
-		return errDamaged
+		return nil, bad
+	case err != nil || bad != nil || !agree(recorded, b.lines):
+		return recorded, errDamaged
 	}
-	return nil
+	return recorded, nil
 }
 
 func (b *Box) count(bucket string, key, value []byte) error {
@@ -187,9 +210,6 @@ func (b *Box) count(bucket string, key, value []byte) error {
 			b.lines[j.Queue] = lineOf(b.lines, j.Queue, []string{"the outbox of " + j.Queue}).with(j)
 		}
 		return err
-	}
-	if bucket == linesBucket {
-		return decode(key, value, new(bounds))
 	}
 	var r receipt
 	if err := decode(key, value, &r); err != nil {

@@ -4,14 +4,18 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"slices"
 )
 
-// salvage sets a damaged file aside, and replaces it by one with the records that can still be read.
-func (b *Box) salvage(walk Walk) error {
-	if err := build(b.path, func(in buckets) error { return b.copyIntact(walk, in) }); err != nil {
+// salvage sets a damaged file aside, and replaces it by one with the jobs and receipts that can still be read.
+func (b *Box) salvage(read Reader) error {
+	err := b.withFile(func(f io.ReaderAt, size int64) error {
+		return build(b.path, func(in buckets) error { return b.copyIntact(read, f, size, in) })
+	})
+	if err != nil {
 		return fmt.Errorf("%w, and cannot be replaced: %w", errDamaged, err)
 	}
 	if err := os.RemoveAll(b.path + damagedSuffix); err != nil {
@@ -24,21 +28,24 @@ func (b *Box) salvage(walk Walk) error {
 	return os.Rename(b.path+newSuffix, b.path)
 }
 
-func (b *Box) copyIntact(walk Walk, in buckets) (failed error) {
-	found := strays{}
-	err := b.scan(walk, func(bucket, key, value []byte) {
-		if bucket == nil {
-			found.add(in, key, value)
-		} else if failed == nil {
+func (b *Box) copyIntact(read Reader, f io.ReaderAt, size int64, in buckets) (failed error) {
+	recorded, err := b.scan(read, f, size, func(bucket, key, value []byte) {
+		if failed == nil {
 			failed = in[string(bucket)].Put(key, bytes.Clone(value))
 		}
 	})
 	if !errors.Is(err, errDamaged) {
 		failed = errors.Join(err, failed)
 	}
-	if failed != nil {
+	if failed != nil || read.Leaves == nil {
 		return failed
 	}
+	found := strays{}
+	read.Leaves(f, size, func(key, value []byte) {
+		if in[jobsBucket].Get(key) == nil {
+			found.add(recorded, key, value)
+		}
+	})
 	return found.store(in)
 }
 
@@ -46,10 +53,10 @@ func (b *Box) copyIntact(walk Walk, in buckets) (failed error) {
 // as after a failed commit. Then nothing tells which one was acknowledged.
 type strays map[string][]byte
 
-// add takes a value from any leaf of the file. The buckets have all that the tree leads to.
-func (s strays) add(in buckets, key, value []byte) {
+// add takes a value from any leaf of the file.
+func (s strays) add(recorded map[string]bounds, key, value []byte) {
 	j, err := decodeJob(key, value)
-	if err != nil || !boundsOf(in[linesBucket], j.Queue).covers(j.Number) || in[jobsBucket].Get(key) != nil {
+	if err != nil || !recorded[j.Queue].covers(j.Number) {
 		return
 	}
 	if other, exists := s[string(key)]; exists && !bytes.Equal(other, value) {

@@ -45,8 +45,8 @@ func TestADamagedBranchCostsNoJobAndBringsNoneBack(t *testing.T) {
 		_, err := whole.Drop(queue)
 		must(t, err)
 		must(t, whole.view(func(tx *bolt.Tx) error {
-			if left := boundsOf(tx.Bucket([]byte(linesBucket)), queue); left != (bounds{}) {
-				t.Errorf("the dropped queue %s has the bounds %+v", queue, left)
+			if tx.Bucket([]byte(linesBucket)).Get([]byte(queue)) != nil {
+				t.Errorf("the dropped queue %s has bounds", queue)
 			}
 			return nil
 		}))
@@ -78,14 +78,52 @@ func TestADamagedBranchCostsNoJobAndBringsNoneBack(t *testing.T) {
 	}
 }
 
+// A count or a pointer with a flipped bit may lead to a sound tree that lacks jobs.
+func TestAFlippedBitInABranchCostsNoJob(t *testing.T) {
+	t.Parallel()
+	whole := open(t, nil)
+	addTo(t, whole, "a", "kept", 20)
+	addTo(t, whole, "b", "kept", 10)
+	content := contentOf(t, whole)
+	want := waitingIn(t, whole)
+	var branch int
+	must(t, whole.view(func(tx *bolt.Tx) error {
+		branch = int(tx.Bucket([]byte(jobsBucket)).Root())
+		return nil
+	}))
+	const count, secondPosition, secondChild = 10, 32, 40
+	for _, at := range []int{count, secondPosition, secondChild} {
+		for bit := range 8 {
+			damaged := bytes.Clone(content)
+			damaged[branch*pageSize+at] ^= 1 << bit
+			b := open(t, damaged)
+			if got := waitingIn(t, b); !slices.Equal(got, want) || at != secondPosition && b.Damaged() == "" {
+				t.Errorf("bit %d of byte %d: %d jobs in place of %d, beside %q", bit, at, len(got), len(want), b.Damaged())
+			}
+		}
+	}
+}
+
+func TestASalvagedFileHasBoundsAgain(t *testing.T) {
+	t.Parallel()
+	whole := open(t, nil)
+	addTo(t, whole, "a", "kept", 20)
+	b := open(t, bytes.ReplaceAll(contentOf(t, whole), []byte("kept 7 "), []byte("lost 7 ")))
+	must(t, b.view(func(tx *bolt.Tx) error {
+		stored, err := decodeBounds([]byte("a"), tx.Bucket([]byte(linesBucket)).Get([]byte("a")))
+		if stored.Jobs != 19 || stored.Last-stored.Gone != 20 {
+			t.Errorf("the bounds are %+v", stored)
+		}
+		return err
+	}))
+}
+
 func TestOnlyStraysThatSurelyWaitAreKept(t *testing.T) {
 	t.Parallel()
 	const first = leastStart + 10
 	b := open(t, nil)
 	must(t, b.create(func(in buckets) error {
-		must(t, put(in[linesBucket], []byte("q"), bounds{first - 1, first + 2}))
-		must(t, put(in[linesBucket], []byte("old"), bounds{0, 5}))
-		must(t, put(in[jobsBucket], jobKey("q", first+2), Job{Command: []byte("in the tree")}))
+		recorded := map[string]bounds{"q": {Gone: first - 1, Last: first + 2}, "old": {Last: 5}}
 		found := strays{}
 		for _, j := range []Job{
 			{Queue: "q", Number: first - 1, Command: []byte("forwarded")},
@@ -94,7 +132,7 @@ func TestOnlyStraysThatSurelyWaitAreKept(t *testing.T) {
 			{Queue: "q", Number: first + 1, Command: []byte("one of two")},
 			{Queue: "q", Number: first + 1, Command: []byte("the other")},
 			{Queue: "q", Number: first + 1, Command: []byte("the other")},
-			{Queue: "q", Number: first + 2, Command: []byte("of a failed commit")},
+			{Queue: "q", Number: first + 2, Command: []byte("is the last")},
 			{Queue: "q", Number: first + 3, Command: []byte("of a failed commit")},
 			{Queue: "dropped", Number: first, Command: []byte("without a line")},
 			{Queue: "old", Number: 1, Command: []byte("of any line of release 0.6")},
@@ -102,11 +140,11 @@ func TestOnlyStraysThatSurelyWaitAreKept(t *testing.T) {
 			key := jobKey(j.Queue, j.Number)
 			value, err := encode(key, j)
 			must(t, err)
-			found.add(in, key, value)
+			found.add(recorded, key, value)
 		}
 		return found.store(in)
 	}))
-	if got := waitingIn(t, open(t, contentOf(t, b))); !slices.Equal(got, []string{"q waits", "q in the tree"}) {
+	if got := waitingIn(t, open(t, contentOf(t, b))); !slices.Equal(got, []string{"q waits", "q is the last"}) {
 		t.Errorf("the file has %q", got)
 	}
 }
