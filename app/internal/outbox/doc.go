@@ -18,5 +18,5 @@
 //	lines  queue                                   ->  bounds of the numbers of its jobs, and their count
 //
 // Numbers have 8 bytes, big-endian. A value is a version byte, CBOR, and a CRC-32 of the key and those two.
-// The bounds serve only to notice damage and to salvage the file. A file of release 0.6 gets them with its next commit.
+// The bounds serve only to notice damage and to salvage the file. Open adds those that are missing, as in a file of release 0.6.
 package outbox

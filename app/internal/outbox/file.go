@@ -132,16 +132,16 @@ func (b *Box) attach() error {
 
 // load reads the file, if there is one. Only Open calls it.
 func (b *Box) load(read Reader) error {
-	count := func(f io.ReaderAt, size int64) error {
-		_, err := b.scan(read, f, size, func(_, _, _ []byte) {})
+	var recorded map[string]bounds
+	count := func(f io.ReaderAt, size int64) (err error) {
+		recorded, err = b.scan(read, f, size, func(_, _, _ []byte) {})
 		return err
 	}
 	err := b.withFile(count)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	damaged := errors.Is(err, errDamaged)
-	if damaged {
+	if errors.Is(err, errDamaged) {
 		if err = b.salvage(read); err == nil {
 			err = b.withFile(count) // the records of a damaged file come in any order
 		}
@@ -152,8 +152,8 @@ func (b *Box) load(read Reader) error {
 	if err := b.attach(); err != nil {
 		return err
 	}
-	if damaged {
-		_ = b.commit(nil) // for the bounds; State shows a failure, and a full card may have room later
+	if len(recorded) < len(b.lines) { // each commit writes the bounds
+		_ = b.commit(nil) // State shows a failure, and a full card may have room later
 	}
 	return nil
 }
