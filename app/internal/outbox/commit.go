@@ -183,9 +183,19 @@ func (b *Box) commit(change func(buckets, map[string]Line) error) error {
 	return nil
 }
 
+// placesOf returns the keys of the jobs in a range of numbers, where a salvaged file has gaps of any width.
+func placesOf(in buckets, queue string, after, last uint64) (places [][]byte) {
+	end := jobKey(queue, last)
+	c := in[jobsBucket].Cursor()
+	for at, _ := c.Seek(jobKey(queue, after+1)); at != nil && bytes.Compare(at, end) <= 0; at, _ = c.Next() {
+		places = append(places, bytes.Clone(at))
+	}
+	return places
+}
+
 func removeJobs(in buckets, queue string, after, last uint64) error {
-	for n := after + 1; n <= last; n++ {
-		if err := in[jobsBucket].Delete(jobKey(queue, n)); err != nil {
+	for _, at := range placesOf(in, queue, after, last) {
+		if err := in[jobsBucket].Delete(at); err != nil {
 			return err
 		}
 	}
@@ -273,9 +283,8 @@ func (b *Box) Drop(queue string) (int, error) {
 // keysOf returns the idempotency keys of the jobs that wait in a line.
 func keysOf(in buckets, l Line) map[digest]bool {
 	keys := map[digest]bool{}
-	for n := l.gone + 1; n <= l.last; n++ {
-		at := jobKey(l.Queue, n)
-		if j, err := decodeJob(at, in[jobsBucket].Get(at)); err == nil { // a salvaged file has gaps
+	for _, at := range placesOf(in, l.Queue, l.gone, l.last) {
+		if j, err := decodeJob(at, in[jobsBucket].Get(at)); err == nil {
 			keys[digestOf(j.Key)] = true
 		}
 	}

@@ -149,6 +149,27 @@ func TestOnlyStraysThatSurelyWaitAreKept(t *testing.T) {
 	}
 }
 
+// A pointer to a free page can bring back jobs of an earlier line, whose numbers are far away.
+func TestALineMayHaveAWideGap(t *testing.T) {
+	t.Parallel()
+	made := open(t, nil)
+	must(t, made.create(func(in buckets) error {
+		must(t, put(in[jobsBucket], jobKey("q", 1), Job{}))
+		return put(in[jobsBucket], jobKey("q", leastStart), Job{})
+	}))
+	forwarded := open(t, contentOf(t, made))
+	forwarded.Forwarded(forwarded.State().Lines[0], jobsOf(t, forwarded))
+	forwarded.Sweep()
+	dropped := open(t, contentOf(t, made))
+	_, err := dropped.Drop("q")
+	must(t, err)
+	for _, b := range []*Box{forwarded, dropped} {
+		if left := waitingIn(t, open(t, contentOf(t, b))); len(left) > 0 {
+			t.Errorf("the file still has %q", left)
+		}
+	}
+}
+
 func TestAFileWithoutBoundsGoesOn(t *testing.T) {
 	t.Parallel()
 	db, err := openBolt(open(t, nil).path)
