@@ -170,7 +170,7 @@ func TestALineMayHaveAWideGap(t *testing.T) {
 	}
 }
 
-func TestAFileWithoutBoundsGoesOn(t *testing.T) {
+func TestAFileWithoutBoundsGetsThemAndGoesOn(t *testing.T) {
 	t.Parallel()
 	db, err := openBolt(open(t, nil).path)
 	must(t, err)
@@ -184,6 +184,10 @@ func TestAFileWithoutBoundsGoesOn(t *testing.T) {
 	content, err := os.ReadFile(db.Path())
 	must(t, errors.Join(err, db.Close()))
 	b := open(t, content)
+	must(t, b.view(func(tx *bolt.Tx) error { // a panic without the bucket is an error
+		_, err := decodeBounds([]byte("q"), tx.Bucket([]byte(linesBucket)).Get([]byte("q")))
+		return err
+	}))
 	must(t, b.Add(putOf("new")))
 	again := open(t, contentOf(t, b))
 	if got := waitingIn(t, again); !slices.Equal(got, []string{"q old", "q new"}) || b.Damaged()+again.Damaged() != "" {

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -16,28 +15,23 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the first seed")
-	seeds     = flag.Uint64("seeds", defaultSeeds, "the number of seeds")
+	seeds     = flag.Uint64("seeds", enoughSeeds, "the number of seeds")
 	showAll   = flag.Bool("history", false, "also print the history of a seed that passes")
 )
 
 const (
 	rounds         = 4
 	faultsPerRound = 12
-	// enoughSeeds is the number of seeds that surely meet all that is expected.
+	// enoughSeeds is the number of seeds that meet all that is expected.
 	enoughSeeds = 6
-	// manySeeds is the same for what is rare.
-	manySeeds = 16
 )
 
 // expected has counts without which a run would pass for the wrong reason.
 var expected = []string{
 	"faults: a card lost flushed writes", "judged: a status of fine", "judged: events of watches", "judged: jobs",
 	"judged: jobs in an outbox", "judged: lone boots", "judged: lost logs", "judged: renewals of locks", "judged: transfers",
-	"judged: writes through a gap",
+	"judged: writes through a gap", "members: added", "members: demoted", "members: removed", "members: renamed",
 }
-
-// rare has such counts that a seed meets less than once on average.
-var rare = []string{"members: added", "members: demoted", "members: removed", "members: renamed"}
 
 func TestWholeAgents(t *testing.T) {
 	testenv.Slow(t)
@@ -57,12 +51,8 @@ func TestWholeAgents(t *testing.T) {
 		}
 	})
 	t.Logf("%d seeds:\n%v", *seeds, total)
-	for _, name := range slices.Concat(expected, rare) {
-		needed := uint64(enoughSeeds)
-		if slices.Contains(rare, name) {
-			needed = manySeeds
-		}
-		if total[name] == 0 && *seeds >= needed {
+	for _, name := range expected {
+		if total[name] == 0 && *seeds >= enoughSeeds {
 			t.Errorf("no seed has counted %q", name)
 		}
 	}
