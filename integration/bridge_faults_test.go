@@ -28,6 +28,8 @@ func (b *bridged) startNodeRED() *collector {
 	b.broker.write("flows.json", b.fromPage("json", 0))
 	var out collector
 	b.net.Start(b.broker.i, lab.Command{Name: "Node-RED", Args: []string{"node", redJS, "--userDir", b.broker.dir, "flows.json"}, Stdout: &out})
+	// Node-RED reads thousands of files at its start, which can take over a minute beside the other tests.
+	lab.Eventually(b.t, "Node-RED starts", 5*time.Minute*slowness, func() error { return lacking(out.String(), "Started flows") })
 	b.awaitLine(&out, "Connected to broker")
 	return &out
 }
