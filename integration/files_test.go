@@ -153,9 +153,11 @@ func TestSyncedFolders(t *testing.T) {
 		return nil
 	})
 	for _, a := range c.agents {
-		if _, err := os.Stat(filepath.Join(a.dir, "then")); err != nil {
-			t.Errorf("the command after a change did not run: %v", err)
-		}
+		// The command runs only after the files are in place.
+		lab.Eventually(t, "the command after a change runs on "+a.name(), 60*time.Second*slowness, func() error {
+			_, err := os.Stat(filepath.Join(a.dir, "then"))
+			return err
+		})
 		t.Logf("%s: %d files, %d versions that lost", a.name(), len(c.content(a, false)), len(c.content(a, true)))
 	}
 }
