@@ -52,7 +52,6 @@ func TestPythonClient(t *testing.T) {
 	a := newAgent(t, lab.New(t, 1), 1)
 	a.start()
 	a.must("init")
-	began := time.Now()
 	dist := t.TempDir()
 	if out, err := exec.Command("../scripts/wheel.sh", "1.0", dist).CombinedOutput(); err != nil {
 		t.Fatalf("wheel.sh: %v\n%s", err, out)
@@ -84,14 +83,14 @@ func TestPythonClient(t *testing.T) {
 		}
 	}
 	for name, python := range versions {
-		withTests := slices.Concat(env, []string{env[0] + ":../python/tests", "EDGERAFT_TEST_PYTHON=" + strings.Join(python, " ")})
-		clients[name] = lab.Start(t, lab.Command{Name: "the Python " + name, Env: withTests,
-			Args: append(python, "-X", "dev", "-W", "error", "-m", "unittest", "test_locks", "test_types", "test_objects", "test_edits", "test_reads", "test_outcomes", "test_blocks")})
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withTests := slices.Concat(env, []string{env[0] + ":../python/tests", "EDGERAFT_TEST_PYTHON=" + strings.Join(python, " ")})
+			tests := lab.Start(t, lab.Command{Name: "the Python " + name, Env: withTests,
+				Args: append(python, "-X", "dev", "-W", "error", "-m", "unittest", "test_locks", "test_types", "test_objects", "test_edits", "test_reads", "test_outcomes", "test_blocks")})
+			if err := tests.Wait(10 * time.Minute); err != nil {
+				t.Errorf("locks and objects: %v\n%s", err, tests.Log())
+			}
+		})
 	}
-	for name, client := range clients {
-		if err := client.Wait(10 * time.Minute); err != nil {
-			t.Errorf("locks and objects with the Python %s: %v\n%s", name, err, client.Log())
-		}
-	}
-	t.Logf("%d versions took %v", len(versions), time.Since(began))
 }

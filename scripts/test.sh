@@ -22,9 +22,9 @@ export GOFLAGS
 # The race detector finds nothing in a single goroutine, and makes it up to ten times as slow.
 # These packages run without it.
 single_threaded=(./raft ./raft/wire ./raft/rafttest ./app/envelope ./internal/test/archtest ./internal/data/replica/takeover ./internal/test/partsim ./internal/monitor/tolerance)
-# In these packages only the long tests run without it.
-mixed=(./app ./app/internal/fair ./app/queue ./boltlog ./app/kv ./internal/monitor/health ./internal/test/powercut ./internal/data/replica ./internal/data/replica/stream)
-mixed+=(./comms ./raft/server ./internal/data/replica/store ./internal/data/saved/history ./internal/test/agentsim)
+# In these packages only the long tests run without it. The slowest is first, so that it does not run alone at the end.
+mixed=(./internal/test/agentsim ./app ./app/internal/fair ./app/queue ./boltlog ./app/kv ./internal/monitor/health ./internal/test/powercut ./internal/data/replica ./internal/data/replica/stream)
+mixed+=(./comms ./raft/server ./internal/data/replica/store ./internal/data/saved/history)
 long_tests='AgainstAModel|SnapshotRoundTrip|FlippedBits|RandomPages|RandomSaves|Every(Operation|Call)Fails|DiskFullIsAMode'
 long_tests+='|Inspect(AgreesWithOpen|While|Damage)|WeeksWithoutAWrongAlarm|SlowCallersOnTheRouteTable'
 long_tests+='|ProposalsInFlightLeaveTheReserve|OnlyBadJobsAreSetAside'
@@ -35,6 +35,8 @@ long_tests+='|TemporaryFiles.*WayBack|SmallCardBorrowsTheOldFiles|PointsOutlastF
 # These long tests also run with the race detector, but only in the full run.
 slow_races='MistakeBeyondTheFreeSpace|FolderThatTheProgramHasEmptied|FirstCopyIsPackedWithoutARead|MigrationSurvivesPowerCuts'
 slow_races+='|StatesOutlastEachOther|ASnapshotStarvesNobody|LostPacketCosts|WholeAgents'
+slow_races+='|ALinkBreaks|FlowFillsALink|RandomWritesSeldomWait|NoCommandIsLostToAnOverlay|ThreeCutAtOnce|KilledWhileStarting'
+slow_races+='|GapIsMadeUp|CommitIndexCostsOneWrite|SmallUserFindsRoom|InterruptedChoice|^TestChangeOf(Stopped|Suspended)'
 long_tests+="|$slow_races"
 
 # This is the one test of integration/systemd that every change needs.
@@ -42,6 +44,10 @@ short_failover='^TestUnitAndProjectFailOverWithTheirData$'
 
 # Go's cache of results does not see the programs that a test builds or starts. Vet is a step.
 go_test() { go test -count=1 -vet=off -timeout 40m "$@"; }
+
+# The race detector can crash when two threads fire timers of a simulated clock (go.dev/issue/78156).
+# It judges by the synchronisation that it sees, so it also finds races on one thread.
+go_test_race() { GOGC=400 go_test -race -cpu 1 -p 3 "$@"; }
 
 # go_test_only PATTERN ARGUMENT... also fails if no test matches the pattern.
 go_test_only() {
@@ -57,11 +63,12 @@ step_format() {
 	gofmt -l . | awk '{ print "not formatted by gofmt: " $0 } END { exit NR > 0 }'
 }
 
-# The models have small heaps and allocate much, so fewer collections save time.
+# The models have small heaps and allocate much, so fewer collections save time. The goroutines
+# of the long tests mostly take turns, which is cheaper on one thread.
 step_models() {
 	local status=0
 	GOGC=400 go_test -skip '^TestPlanted$' "${single_threaded[@]}" || status=1
-	GOGC=400 go_test -run "$long_tests" "${mixed[@]}" || status=1
+	GOGC=400 go_test -cpu 1 -run "$long_tests" "${mixed[@]}" || status=1
 	return "$status"
 }
 
@@ -72,19 +79,19 @@ step_race() {
 	packages=$(go list ./... | grep -vxFf <(go list "${single_threaded[@]}" "${mixed[@]}" ./integration ./integration/guest ./integration/systemd/...))
 	# The broker in the tests of mqttcomms has races of its own, and is not under test.
 	# shellcheck disable=SC2086 # a list of packages
-	go_test -race -gcflags='github.com/mochi-mqtt/server/v2/...=-race=false' -p 3 -parallel 4 $packages || status=1
-	go_test -race -p 3 -parallel 4 -skip "$long_tests" "${mixed[@]}" || status=1
+	go_test_race -gcflags='github.com/mochi-mqtt/server/v2/...=-race=false' -parallel 3 $packages || status=1
+	go_test_race -parallel 3 -skip "$long_tests" "${mixed[@]}" || status=1
 	return "$status"
 }
 
-step_race_slow() { go_test -race -run "$slow_races" "${mixed[@]}"; }
+step_race_slow() { go_test_race -run "$slow_races" "${mixed[@]}"; }
 
 # Tests of real processes mostly wait, so more of them run at a time than there are cores.
 step_integration_all() { go_test -parallel 8 ./integration "$@"; }
 
 # This step leaves out the repetitions that keep a core busy for half a minute or more.
 step_integration() {
-	step_integration_all -skip '^TestQueueThroughPowerCuts$/Mosquitto|^TestBankOnTheWeb$' -program-seeds 3
+	step_integration_all -skip '^TestQueueThroughPowerCuts$/Mosquitto|^TestBankOnTheWeb$|^TestPython(Client|Queues)$/of_this_machine' -program-seeds 3
 }
 
 step_failover() { go_test_only "$short_failover" ./integration/systemd; }
