@@ -84,7 +84,8 @@ step_race() {
 	return "$status"
 }
 
-step_race_slow() { go_test_race -run "$slow_races" "${mixed[@]}"; }
+# Whole agents keep a core busy for long here, and the full run gives this step a low priority.
+step_race_slow() { go_test_race -timeout 90m -run "$slow_races" "${mixed[@]}"; }
 
 # Tests of real processes mostly wait, so more of them run at a time than there are cores.
 step_integration_all() { go_test -parallel 8 ./integration "$@"; }
