@@ -20,6 +20,7 @@ const (
 	LevelQueues   = 5 // sessions, fenced writes, queues, and snapshots with the newest commands
 	LevelPromises = 6 // restores that keep the promised idempotency keys of both clusters
 	LevelWorkers  = 7 // queues that know their workers, and the times of jobs
+	LevelBatches  = 8 // batches of commands and of jobs, reserves on top of the limits, and retries that keep deadlines
 	// Level is the level that release 0.3 has.
 	//
 	// Deprecated: Use KnownLevel.
@@ -31,7 +32,7 @@ const (
 )
 
 // KnownLevel returns the level of this version. It is a function, because a released constant keeps its value.
-func KnownLevel() int { return LevelWorkers }
+func KnownLevel() int { return LevelBatches }
 
 // Limits of settings. All of them together fit into one record of package wire.
 const (
