@@ -75,16 +75,18 @@ func (s *Server) putViaOutbox(ctx context.Context, req *request, put queue.Comma
 		direct := *req
 		direct.key = key
 		direct.since = cmp.Or(req.since, s.keySince())
-		queued, err := s.putDirectly(patience, &direct, put)
+		result, err := s.storeJob(patience, &direct, put)
 		if err == nil {
 			s.outbox.FoundRoom(put.Queue)
-			return queued, nil
+			return api.Queued{ID: result.ID}, nil
 		}
-		if !isOutage(err) {
+		switch failureOf(err).Code {
+		case api.CodeBadRequest, api.CodeTooLarge, api.CodeKeyReused, api.CodeJobLost: // no wait cures these
 			return nil, err
+		case api.CodeOutcomeUnknown, api.CodeInternal:
+			kept.Proposed = true
 		}
 		kept.Key = []byte(key)
-		kept.Proposed = failureOf(err).Code == api.CodeOutcomeUnknown
 	}
 	return api.Queued{Outbox: true}, s.keepInOutbox(kept)
 }
@@ -122,16 +124,6 @@ func (s *Server) hearsLeader() bool {
 // keySince makes a key one that the cluster may forget, and then takes as new. So the outbox needs no share of the
 // keys, and where it cannot know, it stores a job twice rather than never.
 func (s *Server) keySince() raft.Index { return max(s.Store.Applied(), 1) }
-
-// isOutage reports whether a put has failed for a reason that says nothing about the job or its queue.
-func isOutage(err error) bool {
-	switch failureOf(err).Code {
-	case api.CodeOutcomeUnknown, api.CodeNoLeader, api.CodeNotFounded, api.CodeRemoved, api.CodeStopping,
-		api.CodeTooMany, api.CodeTooManyKeys, api.CodeKeyForgotten, api.CodeLogFull, api.CodeDiskFull:
-		return true
-	}
-	return false
-}
 
 func outboxFailure(err error) error {
 	switch {

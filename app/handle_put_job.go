@@ -68,10 +68,6 @@ func (s *Server) putJob(ctx context.Context, req *request) (any, error) {
 	if err := s.checkKeyIsNotKept(req.key); err != nil {
 		return nil, err
 	}
-	return s.putDirectly(ctx, req, put)
-}
-
-func (s *Server) putDirectly(ctx context.Context, req *request, put queue.Command) (api.Queued, error) {
 	result, err := s.storeJob(ctx, req, put)
 	if err == nil || s.isUnreported(req.name, result.Outcome) {
 		s.refused.note("queue "+req.name, err, "edgeraft queue list")

@@ -218,6 +218,17 @@ var outboxStories = map[string]func(*sensor){
 		s.program.expect("POST /v1/queues/q/drop?state=waiting", 200, "")
 		s.delivers(value, "short")
 	},
+	"a full queue refuses no job while there is a quorum": func(s *sensor) {
+		value := s.fill()
+		s.hear(true)
+		for range 2 {
+			s.program.expect("POST /v1/queues/q/put?outbox=true "+value, 200, inOutbox, "Idempotency-Key: a")
+		}
+		s.program.expect("POST /v1/queues/q/drop?state=waiting", 200, "")
+		s.delivers(value)
+		s.boot(s.card())
+		s.delivers(value)
+	},
 	"another device fills the queue first": func(s *sensor) {
 		value := strings.Repeat("y", 60_000)
 		s.program.expect("POST /v1/queues/q/put?outbox=true "+value, 200, inOutbox)
