@@ -14,6 +14,7 @@ type App struct {
 	lock.Inner
 	locks *lock.State
 	ended []raft.Index // the tokens of the locks that the next entry frees
+	time  raft.Time    // of the last entry
 
 	mu      sync.Mutex
 	jobs    table
@@ -36,6 +37,7 @@ func WithLocks(inner lock.Inner, keys *kv.Store) (*lock.App, *App) {
 
 // Apply takes the next committed entry. For a command of this package it returns an encoded Result.
 func (a *App) Apply(e raft.Entry) []byte {
+	a.time = e.Time
 	if e.Kind != raft.EntryCommand || !isCommand(e.Data) {
 		a.reclaimEnded(e.Time)
 		defer a.noteLevel(e.Time)
@@ -48,6 +50,18 @@ func (a *App) Apply(e raft.Entry) []byte {
 	a.mu.Lock()
 	defer a.publish()
 	return a.apply(e).encode()
+}
+
+// Due includes the time of the next scheduled job, so that the leader stores the cluster time on the way there. A time
+// that an entry has reached needs no further entry. Due runs on the goroutine of Apply.
+func (a *App) Due() raft.Time {
+	due := a.Inner.Due()
+	for _, x := range a.jobs.queues {
+		if at := x.byState[Scheduled].firstTime(); at > a.time {
+			due = earliest(due, at)
+		}
+	}
+	return due
 }
 
 func (a *App) reclaimEnded(now raft.Time) {

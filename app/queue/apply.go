@@ -3,6 +3,7 @@ package queue
 import (
 	"cmp"
 
+	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -28,7 +29,7 @@ func (a *App) apply(e raft.Entry) Result {
 	case c.endsAttempt():
 		return a.endAttempt(c, e)
 	}
-	return a.retryOrDrop(c)
+	return a.retryOrDrop(c, e.Time)
 }
 
 // fits reports whether a queue may grow by cost, given the room in the state.
@@ -57,7 +58,7 @@ func (a *App) put(c Command, e raft.Entry) Result {
 	j.ID = max(a.jobs.lastID()+1, uint64(e.Index))
 	j.stored = a.isTracked()
 	x, exists := a.jobs.queues[c.Queue]
-	if !exists && len(a.jobs.queues) >= MaxQueues {
+	if !exists && a.room(c.Queue).Queues <= 0 {
 		return Result{Outcome: TooMany}
 	}
 	if !fits(x.bytes, j.cost(), a.jobs.keys.Room()) {
@@ -152,7 +153,7 @@ func (a *App) advance(queue string, now raft.Time) {
 	}
 }
 
-func (a *App) retryOrDrop(c Command) Result {
+func (a *App) retryOrDrop(c Command, now raft.Time) Result {
 	result := Result{Last: cmp.Or(c.Last, a.jobs.lastID())}
 	var batch []Job
 	for j := range a.jobs.from(c.Queue, c.ID) {
@@ -165,14 +166,16 @@ func (a *App) retryOrDrop(c Command) Result {
 		}
 		batch = append(batch, j)
 	}
+	keepsDeadlines := c.State != 0 && a.locks.Level() >= lock.LevelBatches
 	for _, j := range batch {
 		switch {
 		case c.State != 0 && j.State != c.State:
 		case c.Kind == Drop:
 			a.jobs.remove(j)
 			result.Count++
+		case keepsDeadlines && j.isLate(now):
 		case j.State == Failed || j.State == Paused:
-			if j.State == Failed {
+			if j.State == Failed && !keepsDeadlines {
 				j.Within = 0 // a person wants it to run now
 			}
 			j.Failures = 0

@@ -136,6 +136,13 @@ func trackedDevice(t *testing.T) *device {
 	return d
 }
 
+// newestDevice has all rules.
+func newestDevice(t *testing.T) *device {
+	d := trackedDevice(t)
+	d.apply(lock.Raise(lock.KnownLevel()))
+	return d
+}
+
 func (d *device) putWith(value string, c Command) Result {
 	c.Kind = Put
 	c.Value = []byte(value)

@@ -112,4 +112,7 @@ func (j Job) failed(next State, reason string) Job {
 	return j
 }
 
+// isLate reports whether cluster time proves that the deadline has passed.
+func (j Job) isLate(now raft.Time) bool { return j.Within != 0 && j.Since+j.Within <= now }
+
 func (j Job) pause() raft.Time { return firstPause << min(j.Failures, maxDoublings) }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/app/stamp"
 	"github.com/edgeraft/edgeraft/raft"
@@ -98,7 +99,6 @@ func TestTimesOfAJob(t *testing.T) {
 	d := trackedDevice(t)
 	h := d.session()
 	d.putWith("a", Command{After: 5000, Within: 2000, Waited: 1000})
-	d.equal(d.locks.Due(), raft.Time(0))
 	d.now += 4000
 	d.do(Command{Kind: Retry})
 	d.take(h)
@@ -117,6 +117,41 @@ func TestTimesOfAJob(t *testing.T) {
 	d.equal(len(d.queues.Clocks()), 0)
 	d.do(Command{Kind: Retry})
 	d.equal(d.take(h).Within, raft.Time(0))
+}
+
+func TestScheduledJobIsDueUntilAnEntryHasItsTime(t *testing.T) {
+	d := trackedDevice(t)
+	d.putWith("later", Command{After: 30_000})
+	d.putWith("sooner", Command{After: 20_000})
+	d.equal(d.restarted().locks.Due(), d.now+20_001)
+	d.now += 20_001
+	d.apply(nil, nil)
+	d.equal(d.locks.Due(), raft.Time(0))
+	d.do(Command{Kind: Advance})
+	d.equal(d.locks.Due(), d.now+10_000)
+}
+
+func TestOnlyARetryByIDLiftsADeadline(t *testing.T) {
+	d := newestDevice(t)
+	late := d.putWith("late", Command{Within: 2000})
+	d.now += 2000
+	d.putWith("in time", Command{Within: 2000, Attempts: 1})
+	d.end(Fail, d.take(d.session()))
+	d.equal(d.do(Command{Kind: Retry, State: Failed}).Count, uint64(1))
+	d.has("late failed 0", "in time waiting 1")
+	d.do(Command{Kind: Retry, ID: late.ID, Last: late.ID})
+	d.now += 2000
+	d.do(Command{Kind: Advance})
+	d.has("late waiting 0", "in time failed 1")
+}
+
+func TestReserveOfQueuesComesOnTop(t *testing.T) {
+	for d, want := range map[*device]int{trackedDevice(t): MaxQueues, newestDevice(t): MaxQueues + fair.Queues.Reserve} {
+		for i := range 2 * MaxQueues {
+			d.putWith("v", Command{Queue: fmt.Sprint("q", i)})
+		}
+		d.equal(len(d.queues.Summaries()), want)
+	}
 }
 
 func TestNewFieldsWaitForTheLevel(t *testing.T) {

@@ -129,7 +129,7 @@ func (a *App) Clocks() []stamp.Clock {
 }
 
 // Overdue returns an Advance for each queue in which a scheduled time or a deadline has come, and the next such time,
-// or 0. App.Due would do this too, but with writes on the way there.
+// or 0.
 func (a *App) Overdue(now raft.Time) (commands []Command, next raft.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

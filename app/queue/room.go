@@ -7,7 +7,12 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/app/lock"
 )
+
+// reservedQueues come on top of MaxQueues from lock.LevelBatches on. It is a constant of the format, and equals the
+// reserve of fair.Queues.
+const reservedQueues = 16
 
 // Room is what the hard limits leave to one queue.
 type Room struct {
@@ -24,8 +29,12 @@ func (a *App) Room(queue string) Room {
 }
 
 func (a *App) room(queue string) Room {
+	queues := MaxQueues
+	if a.locks.Level() >= lock.LevelBatches {
+		queues += reservedQueues
+	}
 	return Room{
-		Queues: MaxQueues - len(a.jobs.queues),
+		Queues: queues - len(a.jobs.queues),
 		Bytes:  a.jobs.keys.Room() - ReservedBytes,
 		Held:   a.jobs.queues[queue].bytes,
 	}

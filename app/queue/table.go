@@ -15,7 +15,7 @@ import (
 // table has the jobs in their keys, and an index of each queue that follows from these keys alone.
 type table struct {
 	keys   kv.Private
-	queues map[string]index    // those with jobs; at most MaxQueues
+	queues map[string]index    // those with jobs
 	clocks map[stamp.Clock]int // how many jobs have a deadline on each
 	// tracked is the time of trackedKey, or 0 below lock.LevelWorkers.
 	tracked raft.Time
