@@ -28,6 +28,9 @@ func (s *Store) Apply(e raft.Entry) []byte {
 
 // applyCommand applies a command. The caller holds mu.
 func (s *Store) applyCommand(e raft.Entry) ([]Event, []byte) {
+	if batch := decodeBatch(e.Data); batch != nil && s.knowsBatches() {
+		return s.recent.note(e, batch...), nil
+	}
 	fence, command := cutFence(e.Data)
 	opaque, t, ok := decode(command)
 	switch {
@@ -37,8 +40,7 @@ func (s *Store) applyCommand(e raft.Entry) ([]Event, []byte) {
 	case fence != nil && !s.locks.Holds(fence.Lock, fence.Token):
 		return nil, Result{Outcome: LockLost}.json()
 	case opaque != nil:
-		s.recent.add(recentCommand{e.Index, e.Term, opaque})
-		return []Event{{Kind: EventCommand, Value: opaque}}, nil
+		return s.recent.note(e, opaque), nil
 	}
 	events, result := s.applyTxn(&t, e, fence.binds())
 	return events, result.json()

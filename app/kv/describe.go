@@ -4,14 +4,17 @@ import "fmt"
 
 // Description describes a stored command for people who read a log.
 type Description struct {
-	Op    string // command, put, delete, txn
+	Op    string // command, batch, put, delete, txn
 	Key   string // of a put or delete
 	Value []byte // of a put or an opaque command; it shares the command's memory
-	Text  string // for a transaction: the sizes of its lists
+	Text  string // for a batch or a transaction: its size
 }
 
 // Describe describes a stored command. ok is false for a malformed command, which has no effect.
 func Describe(command []byte) (Description, bool) {
+	if batch := decodeBatch(command); batch != nil {
+		return Description{Op: "batch", Text: fmt.Sprintf("%d commands", len(batch))}, true
+	}
 	_, command = cutFence(command)
 	opaque, t, ok := decode(command)
 	switch {

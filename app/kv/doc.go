@@ -11,6 +11,7 @@
 //	 2  operation on keys: a Transaction in CBOR
 //	20  a Fence: a byte that is 1 for Ephemeral, the token and the length of the lock's name as
 //	    uvarints, that name, and then a command of format 2
+//	21  a Batch of opaque commands
 //
 // A key with a TTL expires by the cluster time in the entries (raft.Time). Each entry first removes
 // the keys whose deadline is before the time of the entry. So all devices remove the same keys at

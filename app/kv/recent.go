@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// MaxRecentBytes bounds the opaque commands that a Store keeps. Beyond it the oldest ones are dropped, but
-	// never the newest.
+	// MaxRecentBytes bounds the opaque commands that a Store keeps. Beyond it the oldest ones are dropped, each
+	// batch as a whole, but never those of the newest entry.
 	MaxRecentBytes = 1 << 20
 	// recentOverhead is the memory of a command in addition to its bytes.
 	recentOverhead = 48
@@ -31,11 +31,21 @@ type recentCommand struct {
 	data  []byte
 }
 
+// note adds the commands of an entry, and returns their events.
+func (r *recent) note(e raft.Entry, commands ...[]byte) []Event {
+	events := make([]Event, len(commands))
+	for i, data := range commands {
+		r.add(recentCommand{e.Index, e.Term, data})
+		events[i] = Event{Kind: EventCommand, Value: data}
+	}
+	return events
+}
+
 func (r *recent) add(c recentCommand) {
 	c.data = slices.Clone(c.data) // it may be a small part of a large message or snapshot
 	r.commands = append(r.commands, c)
 	r.bytes += recentOverhead + len(c.data)
-	for r.bytes > MaxRecentBytes && len(r.commands) > 1 {
+	for r.commands[0].index < c.index && (r.bytes > MaxRecentBytes || r.commands[0].index < r.floor) {
 		r.floor = r.commands[0].index + 1
 		r.bytes -= recentOverhead + len(r.commands[0].data)
 		r.commands[0] = recentCommand{}
@@ -72,19 +82,23 @@ type Commands struct {
 	Floor   raft.Index // commands before this index may have been dropped
 }
 
-// Commands returns the opaque commands from an index on, up to the one that reaches maxBytes.
+// Commands returns the opaque commands from an index on, up to the entry that reaches maxBytes.
 func (s *Store) Commands(from raft.Index, maxBytes int) Commands {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	found := Commands{Next: max(from, s.applied+1), Floor: s.recent.floor}
 	first, _ := slices.BinarySearchFunc(s.recent.commands, from, func(c recentCommand, i raft.Index) int { return cmp.Compare(c.index, i) })
 	for _, c := range s.recent.commands[first:] {
-		if found.Bytes >= maxBytes {
-			found.Next = c.index
-			break
+		if n := len(found.Changes); n == 0 || found.Changes[n-1].Index != c.index {
+			if found.Bytes >= maxBytes {
+				found.Next = c.index
+				break
+			}
+			found.Changes = append(found.Changes, Change{Index: c.index, Term: c.term})
 		}
 		found.Bytes += recentOverhead + len(c.data)
-		found.Changes = append(found.Changes, Change{c.index, c.term, []Event{{Kind: EventCommand, Value: c.data}}})
+		change := &found.Changes[len(found.Changes)-1]
+		change.Events = append(change.Events, Event{Kind: EventCommand, Value: c.data})
 	}
 	return found
 }

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
@@ -29,13 +30,13 @@ func (a *App) apply(e raft.Entry) Result {
 	case c.endsAttempt():
 		return a.endAttempt(c, e)
 	}
-	return a.retryOrDrop(c, e.Time)
+	return a.retryOrDrop(c, e)
 }
 
 // fits reports whether a queue may grow by cost, given the room in the state.
 func fits(queueBytes, cost, room int) bool { return room-cost >= max(queueBytes+cost, ReservedBytes) }
 
-// newJob returns the job of a Put that is applied at a cluster time.
+// newJob returns the first job of a Put that is applied at a cluster time.
 func (c Command) newJob(now raft.Time) Job {
 	j := Job{Queue: c.Queue, Value: c.Value}.waiting()
 	j.MaxFailures = uint16(c.Attempts)
@@ -55,21 +56,26 @@ func minus(t, d raft.Time) raft.Time { return t - min(t, d) }
 
 func (a *App) put(c Command, e raft.Entry) Result {
 	j := c.newJob(e.Time)
-	j.ID = max(a.jobs.lastID()+1, uint64(e.Index))
 	j.stored = a.isTracked()
 	x, exists := a.jobs.queues[c.Queue]
 	if !exists && a.room(c.Queue).Queues <= 0 {
 		return Result{Outcome: TooMany}
 	}
-	if !fits(x.bytes, j.cost(), a.jobs.keys.Room()) {
+	values := c.Values()
+	if !fits(x.bytes, j.costOf(values), a.jobs.keys.Room()) {
 		return Result{Outcome: Full}
 	}
-	a.jobs.setLastID(j.ID)
-	a.jobs.store(j)
-	return Result{ID: j.ID}
+	first := max(a.jobs.lastID()+1, uint64(e.Index))
+	a.jobs.setLastID(first + uint64(len(c.More)))
+	for i, value := range values {
+		j.ID = first + uint64(i)
+		j.Value = value
+		a.jobs.store(j)
+	}
+	return Result{ID: first}
 }
 
-// putMany fails only if it stores no job. The result has the ID of the last one.
+// putMany fails only if it stores no job. The result has the ID of the last put.
 func (a *App) putMany(c Command, e raft.Entry) (all Result) {
 	for _, put := range c.Jobs {
 		one := a.put(put, e)
@@ -94,18 +100,20 @@ func (a *App) take(c Command, e raft.Entry) Result {
 	a.track(w, func(r *record) { r.Heard = max(r.Heard, c.Heard) })
 	a.advance(c.Queue, e.Time)
 	if a.isTracked() && a.jobs.queues[c.Queue].due(e.Time) > 0 {
-		return Result{} // the next batch may have an older job
+		return Result{} // the next advance may bring an older job
 	}
 	o := a.offer(w, e.Time)
 	if !a.isOpen(c.Queue, o) {
 		a.idle.join(w)
 		return Result{}
 	}
-	j, _ := a.jobs.job(c.Queue, o.job.id)
-	a.jobs.store(j.taken(a.locks.Lock(c.Lock).Owner, c.Token, e.Index))
+	device := a.locks.Lock(c.Lock).Owner
+	for _, j := range a.gather(w, o, int(c.Batch)) {
+		a.jobs.store(j.taken(device, c.Token, e.Index))
+	}
 	a.track(w, func(r *record) { r.Active = e.Time })
 	a.idle.served(w)
-	return Result{ID: j.ID}
+	return Result{ID: o.job.id}
 }
 
 // track changes the record of a worker, from lock.LevelWorkers on.
@@ -139,7 +147,7 @@ func (a *App) noteSigns(c Command) {
 	}
 }
 
-// advance changes a batch of the jobs whose time has come. Cluster time never runs ahead, so it can tell that a job
+// advance changes up to maxBatch jobs whose time has come. Cluster time never runs ahead, so it can tell that a job
 // is late. Whether a job is in time is for the agent of its worker to say (Expire).
 func (a *App) advance(queue string, now raft.Time) {
 	for _, j := range a.jobs.at(queue, a.jobs.queues[queue].expiring.due(now)...) {
@@ -153,7 +161,7 @@ func (a *App) advance(queue string, now raft.Time) {
 	}
 }
 
-func (a *App) retryOrDrop(c Command, now raft.Time) Result {
+func (a *App) retryOrDrop(c Command, e raft.Entry) Result {
 	result := Result{Last: cmp.Or(c.Last, a.jobs.lastID())}
 	var batch []Job
 	for j := range a.jobs.from(c.Queue, c.ID) {
@@ -166,14 +174,18 @@ func (a *App) retryOrDrop(c Command, now raft.Time) Result {
 		}
 		batch = append(batch, j)
 	}
+	var robbed []worker // those who have lost a job
 	keepsDeadlines := c.State != 0 && a.locks.Level() >= lock.LevelBatches
 	for _, j := range batch {
 		switch {
 		case c.State != 0 && j.State != c.State:
 		case c.Kind == Drop:
 			a.jobs.remove(j)
+			if j.State == Running && !slices.Contains(robbed, j.worker()) {
+				robbed = append(robbed, j.worker())
+			}
 			result.Count++
-		case keepsDeadlines && j.isLate(now):
+		case keepsDeadlines && j.isLate(e.Time):
 		case j.State == Failed || j.State == Paused:
 			if j.State == Failed && !keepsDeadlines {
 				j.Within = 0 // a person wants it to run now
@@ -183,6 +195,9 @@ func (a *App) retryOrDrop(c Command, now raft.Time) Result {
 			a.requeue(j)
 			result.Count++
 		}
+	}
+	for _, w := range robbed {
+		a.handOutRest(w, e.Index)
 	}
 	return result
 }

@@ -33,10 +33,14 @@ func (a *App) endAttempt(c Command, e raft.Entry) Result {
 	w := j.worker()
 	a.idle.join(w)
 	a.track(w, func(r *record) { r.Active = now })
-	switch {
+	switch batch := a.jobs.heldBy(w); {
 	case c.Kind == Done:
-		a.jobs.remove(j)
+		for _, done := range batch {
+			a.jobs.remove(done)
+		}
 		a.track(w, func(r *record) { r.noteDone(e.Index) })
+	case len(batch) > 1:
+		a.breakUp(batch)
 	case c.Kind == Fail:
 		a.pause(j, c.Reason, now)
 		a.track(w, func(r *record) {
@@ -60,7 +64,9 @@ func (a *App) endAttempt(c Command, e raft.Entry) Result {
 func (a *App) endLate(c Command, j Job) {
 	switch {
 	case c.Kind == Done:
-		a.jobs.remove(j)
+		for _, done := range a.formerBatch(j) {
+			a.jobs.remove(done)
+		}
 	case c.Unstarted && j.State == Failed:
 		// The worker was alive with the job in hand, but knows better. A job that is late is set aside again.
 		j.Failures = min(j.Failures, j.MaxFailures-1)
@@ -113,8 +119,11 @@ func (a *App) ifRoom(reason string) string {
 func (a *App) reclaim(token raft.Index, now raft.Time) {
 	a.idle.leave(token)
 	for _, name := range a.jobs.names() {
-		if j, has := a.jobs.runningUnder(name, token); has {
-			a.jobs.store(a.orphaned(j, now))
+		switch batch := a.jobs.heldBy(worker{name, token}); {
+		case len(batch) == 1:
+			a.jobs.store(a.orphaned(batch[0], now))
+		case len(batch) > 1:
+			a.breakUp(batch)
 		}
 	}
 	for _, w := range a.crews.under(token) {

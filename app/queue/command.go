@@ -22,6 +22,10 @@ const (
 	MaxAttempts    = 1000
 	MaxReasonBytes = 200
 	MaxJobsInPut   = 256
+	// MaxBatchJobs and MaxBatchBytes bound the jobs that one command puts or takes, and their values. A lone job may
+	// be larger.
+	MaxBatchJobs  = kv.MaxBatchCommands
+	MaxBatchBytes = kv.MaxBatchBytes
 	// MaxWait bounds After and Within. It is ten years.
 	MaxWait = raft.Time(10 * 365 * 24 * 3600 * 1000)
 	// ReservedBytes is the room in the state that queues leave to keys and objects.
@@ -38,8 +42,8 @@ type Kind uint8
 
 // The kinds, with the fields that they use.
 const (
-	Put    Kind = 1 // Value, Attempts
-	Take   Kind = 2 // Lock, Token
+	Put    Kind = 1 // Value, More, Attempts
+	Take   Kind = 2 // Lock, Token, Batch
 	Done   Kind = 3 // ID, Receipt
 	Fail   Kind = 4 // ID, Receipt, Reason
 	Return Kind = 5 // ID, Receipt
@@ -83,6 +87,10 @@ type Command struct {
 	Signs     []Sign       `cbor:"19,keyasint,omitempty"`
 	Unstarted bool         `cbor:"20,keyasint,omitempty"` // Return: the job has not run
 	Lag       raft.Time    `cbor:"21,keyasint,omitempty"` // Put: from the caller's first try to the Stamp; it shortens Within
+
+	// These need lock.LevelBatches.
+	More  [][]byte `cbor:"22,keyasint,omitempty"` // Put: the values of further jobs; all are stored, or none
+	Batch uint64   `cbor:"23,keyasint,omitempty"` // Take: the worker takes up to so many jobs at once
 }
 
 // Sign is an agent's report on a worker that has a job.
@@ -94,6 +102,10 @@ type Sign struct {
 
 // Level returns the level that the cluster needs for the command.
 func (c Command) Level() int {
+	hasMore := func(put Command) bool { return len(put.More) > 0 }
+	if c.Batch != 0 || hasMore(c) || slices.ContainsFunc(c.Jobs, hasMore) {
+		return lock.LevelBatches
+	}
 	uses := []bool{
 		c.Kind > Drop, c.Ordered, c.After != 0, c.Within != 0, c.Stamp != nil, c.Waited != 0,
 		c.Jobs != nil, c.Heard != 0, c.Signs != nil, c.Unstarted, c.Lag != 0,
@@ -109,10 +121,21 @@ func (c Command) Essence() []byte {
 	if c.Kind != PutMany && c.Stamp == nil {
 		return nil
 	}
-	return append(fmt.Appendln(nil, uint8(c.Kind), c.Queue, c.Attempts, c.Ordered, uint64(c.After), uint64(c.Within)), c.Value...)
+	return append(fmt.Appendln(nil, uint8(c.Kind), c.Queue, c.Attempts, c.Ordered, uint64(c.After), uint64(c.Within)), c.content()...)
 }
 
-// Puts returns the commands for the single jobs of a Put or PutMany.
+// content returns bytes that tell the values of a Put from those of another.
+func (c Command) content() []byte {
+	if len(c.More) == 0 {
+		return c.Value
+	}
+	return kv.Batch(c.Values())
+}
+
+// Values returns the value of each job of a Put.
+func (c Command) Values() [][]byte { return append([][]byte{c.Value}, c.More...) }
+
+// Puts returns a Put itself, or those in a PutMany.
 func (c Command) Puts() []Command {
 	if c.Kind == Put {
 		return []Command{c}
@@ -153,6 +176,14 @@ func Decode(data []byte) (c Command, ok bool) {
 	return c, c.check() == nil
 }
 
+// jobCount counts the jobs of a Put or PutMany.
+func (c Command) jobCount() (n int) {
+	for _, put := range c.Puts() {
+		n += 1 + len(put.More)
+	}
+	return n
+}
+
 func (c Command) endsAttempt() bool {
 	return slices.Contains([]Kind{Done, Fail, Return, Expire}, c.Kind)
 }
@@ -174,6 +205,10 @@ func (c Command) check() error {
 		return fmt.Errorf("%w: a job with a deadline needs the time of its put", ErrBadCommand)
 	case len(c.Jobs) > MaxJobsInPut:
 		return fmt.Errorf("%w: one command puts at most %d jobs", ErrBadCommand, MaxJobsInPut)
+	case c.Batch > MaxBatchJobs || c.jobCount() > MaxBatchJobs:
+		return fmt.Errorf("%w: a batch has at most %d jobs", ErrBadCommand, MaxBatchJobs)
+	case len(c.More) > 0 && kv.BatchBytes(c.Values()) > MaxBatchBytes:
+		return fmt.Errorf("%w: the values of a batch have at most %d bytes", ErrBadCommand, MaxBatchBytes)
 	}
 	for _, put := range c.Jobs {
 		if put.Kind != Put || put.Queue != c.Queue {
@@ -192,12 +227,12 @@ func Describe(data []byte) (op, name, text string, ok bool) {
 	switch {
 	case !ok:
 		return "", "", "", false
-	case c.Kind == Put:
+	case c.Kind == Put && len(c.More) == 0:
 		text = fmt.Sprintf("%.200q", c.Value)
 	case c.Kind == Take:
 		text = fmt.Sprintf("under the lock %s (token %d)", c.Lock, c.Token)
-	case c.Kind == PutMany:
-		text = fmt.Sprintf("%d jobs", len(c.Jobs))
+	case c.Kind == Put, c.Kind == PutMany:
+		text = fmt.Sprintf("%d jobs", c.jobCount())
 	case c.Kind == Alive:
 		text = fmt.Sprintf("%d workers", len(c.Signs))
 	case c.Kind == Advance:
@@ -228,11 +263,11 @@ const (
 // Result is the result of a Command.
 type Result struct {
 	Outcome Outcome
-	// ID is the job of a Put or Take; 0 if none was waiting. After Retry or Drop it is 0, or else a further
+	// ID is the first job of a Put or Take; 0 if none was waiting. After Retry or Drop it is 0, or else a further
 	// command has to go on from ID to Last.
 	ID    uint64
 	Last  uint64
-	Count uint64 // of the jobs that Retry or Drop has changed, or PutMany has stored
+	Count uint64 // of the jobs that Retry or Drop has changed, or of the puts that PutMany has stored
 }
 
 func (r Result) encode() []byte {

@@ -25,6 +25,12 @@
 // its last job may be broken. Its repeated failures count only if it is the one that has last done any job, and the
 // other workers have failed the same job (blame.go).
 //
+// # Batches
+//
+// One Put may store many jobs, and one Take may hand out many (batch.go). The jobs of a take share a receipt, and a
+// report on the first counts for all. A batch that is not done counts against no job and no worker. Only a job that
+// was never handed out joins a batch, so the rules on blame meet each of those jobs alone.
+//
 // # Times
 //
 // Cluster time may lag, but never runs ahead. So it proves that a job is not early. That a job is not late is proven
@@ -32,7 +38,7 @@
 //
 // # Repeated and late commands
 //
-// A lock has at most one job of a queue, and a further take changes nothing. So a worker that has missed an answer
+// A lock has at most one job or batch of a queue, and a further take changes nothing. So a worker that has missed an answer
 // just asks again. A take gives the job a receipt, which is the index of its entry. Done, fail and return name the
 // receipt, so a late one cannot touch a later attempt. The receipt outlasts the lock: work that is finished during
 // an outage counts, unless another worker has taken the job since. Put, retry and drop need an idempotency key.
@@ -44,10 +50,12 @@
 //
 // All limits and pauses are constants of the format. Commands need lock.LevelQueues. The rules on order, blame and
 // times come with lock.LevelWorkers. Below it, a worker gets the oldest waiting job, and every failure counts.
+// Batches come with lock.LevelBatches.
 //
 // # The code around this package
 //
 //	app/handle_put_job.go               put
+//	app/handle_batch.go                 the values of a batch
 //	app/handle_take.go                  take
 //	app/handle_attempt.go               the reports of a worker
 //	app/handle_queues.go                list, retry and drop

@@ -40,6 +40,26 @@ func (x *index) change(j Job, edit func(places, place) places) {
 	}
 }
 
+func (x *index) lists() []*places {
+	all := []*places{&x.ready, &x.fresh, &x.retries, &x.ordered, &x.expiring}
+	for s := range x.byState {
+		all = append(all, &x.byState[s])
+	}
+	return all
+}
+
+// merge adds the jobs of another index. It is quickest if those come first.
+func (x *index) merge(other index) {
+	own := x.lists()
+	for i, more := range other.lists() {
+		if len(*more) > 0 {
+			*own[i] = slices.Concat(*more, *own[i])
+			slices.SortFunc(*own[i], place.compare)
+		}
+	}
+	x.bytes += other.bytes
+}
+
 // place orders the jobs of one state: running ones by token, paused and scheduled ones by time, and all by age.
 type place struct{ rank, id uint64 }
 
@@ -80,8 +100,9 @@ func (ps places) with(p place) places { return slices.Insert(ps, ps.before(p), p
 
 func (ps places) without(p place) places {
 	i := ps.before(p)
-	if i == 0 {
-		return ps[1:] // the usual case moves no memory
+	if i <= len(ps)/2 { // jobs usually leave near the front, which then moves little memory
+		copy(ps[1:], ps[:i])
+		return ps[1:]
 	}
 	return slices.Delete(ps, i, i+1)
 }
@@ -104,14 +125,27 @@ func (x index) due(now raft.Time) int {
 	return len(x.byState[Paused].due(now)) + len(x.byState[Scheduled].due(now)) + len(x.expiring.due(now))
 }
 
-// runningUnder returns the ID of the job of a lock.
-func (x index) runningUnder(token raft.Index) (id uint64, has bool) {
+// heldBy returns the running jobs of a lock.
+func (x index) heldBy(token raft.Index) places {
 	running := x.byState[Running]
-	i := running.before(place{rank: uint64(token)})
-	if i == len(running) || running[i].rank != uint64(token) {
+	return running[running.before(place{rank: uint64(token)}):running.before(place{rank: uint64(token) + 1})]
+}
+
+// runningUnder returns the ID of the first job of a lock.
+func (x index) runningUnder(token raft.Index) (id uint64, has bool) {
+	held := x.heldBy(token)
+	if len(held) == 0 {
 		return 0, false
 	}
-	return running[i].id, true
+	return held[0].id, true
+}
+
+// firstRunning returns the first job of each lock, which stands for its whole batch.
+func (x index) firstRunning() (firsts places) {
+	for rest := x.byState[Running]; len(rest) > 0; rest = rest[rest.before(place{rank: rest[0].rank + 1}):] {
+		firsts = append(firsts, rest[0])
+	}
+	return firsts
 }
 
 // earliest returns the least of the times that are not 0, or else 0.

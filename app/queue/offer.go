@@ -6,7 +6,8 @@ import (
 
 // offer is the next job of a queue for one idle worker.
 type offer struct {
-	job place // its turn; the ID 0 stands for none
+	job  place  // its turn; the ID 0 stands for none
+	next places // the turns of the jobs that the worker would get after it
 	// proof is the entry after which the workers of all older jobs must have been alive. It is the later one of those
 	// that made the job ready, and that took the worker's lock.
 	proof raft.Index
@@ -27,9 +28,12 @@ func (a *App) offer(w worker, now raft.Time) offer {
 	if len(next) == 0 || x.holdsBack(next[0]) {
 		return offer{lapses: lapses}
 	}
-	o := offer{job: next[0], lapses: lapses}
-	o.proof = max(a.jobs.keys.Changed(jobKey(w.queue, o.job.id)), w.token)
-	return o
+	return offer{job: next[0], next: next[1:], proof: a.proof(w, next[0]), lapses: lapses}
+}
+
+// proof is offer.proof for a waiting job.
+func (a *App) proof(w worker, turn place) raft.Index {
+	return max(a.jobs.keys.Changed(jobKey(w.queue, turn.id)), w.token)
 }
 
 // choose returns the turns of the waiting jobs that a worker may have, and when that choice lapses. A worker that
@@ -89,7 +93,7 @@ func (o offer) doubts(j Job, r record) bool { return j.turn().isBefore(o.job) &&
 
 // isOpen reports whether a Take would get the job of an offer. The caller holds mu.
 func (a *App) isOpen(queue string, o offer) bool {
-	for _, running := range a.jobs.queues[queue].byState[Running] {
+	for _, running := range a.jobs.queues[queue].firstRunning() {
 		r := a.crews.of[queue][raft.Index(running.rank)]
 		if r.Heard >= o.proof {
 			continue // the usual case reads no job

@@ -55,7 +55,7 @@ func (a *App) oldest(queue string) (since raft.Time) {
 		return 0
 	}
 	x := a.jobs.queues[queue]
-	candidates := slices.Concat(x.ready[:min(len(x.ready), 1)], x.byState[Running])
+	candidates := slices.Concat(x.ready[:min(len(x.ready), 1)], x.firstRunning())
 	if paused := x.byState[Paused]; len(paused) > 0 {
 		candidates = append(candidates, slices.MinFunc(paused, func(p, q place) int { return cmp.Compare(p.id, q.id) }))
 	}
@@ -121,6 +121,13 @@ func (a *App) Attempt(queue string, id uint64, receipt raft.Index) (j Job, isLas
 	return j, there && j.Receipt == receipt, a.nextChange()
 }
 
+// Batch returns all jobs of the attempt that a running job is in, oldest first. It is empty if that attempt has ended.
+func (a *App) Batch(j Job) []Job {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.DeleteFunc(a.jobs.heldBy(j.worker()), func(other Job) bool { return !other.sharesAttempt(j) })
+}
+
 // Clocks returns the clocks on which jobs have their deadlines.
 func (a *App) Clocks() []stamp.Clock {
 	a.mu.Lock()
@@ -183,15 +190,17 @@ func (a *App) List(queue string, state State, after uint64, limit int) (jobs []J
 func (a *App) Busy() (tokens []raft.Index) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, j := range a.jobs.inState(Running) {
-		tokens = append(tokens, j.Token)
+	for _, name := range a.jobs.names() {
+		for _, p := range a.jobs.queues[name].firstRunning() {
+			tokens = append(tokens, raft.Index(p.rank))
+		}
 	}
 	return tokens
 }
 
 // Prospect is what a queue has for one worker.
 type Prospect struct {
-	Job      *Job            // the job that the worker has, or nil
+	Job      *Job            // the first job that the worker has, or nil
 	Ready    int             // the jobs that a Take could get
 	Ahead    int             // the idle workers that should go first
 	NextDue  raft.Time       // when time alone may next bring a job, or 0

@@ -65,13 +65,15 @@ func (a *App) Fitting(puts []Command) int {
 // Cost returns the bytes that the jobs of a Put or PutMany take.
 func (c Command) Cost() (bytes int) {
 	for _, put := range c.Puts() {
-		bytes += put.newJob(0).cost()
+		bytes += put.newJob(0).costOf(put.Values())
 	}
 	return bytes
 }
 
-func (j Job) cost() int {
-	return kv.Private{}.Cost(jobKey(j.Queue, 0), Job{Terms: j.Terms}.encode()) + len(j.Value)
+// costOf returns the bytes of jobs like j that have these values.
+func (j Job) costOf(values [][]byte) int {
+	each := kv.Private{}.Cost(jobKey(j.Queue, 0), Job{Terms: j.Terms}.encode())
+	return each*len(values) + kv.BatchBytes(values)
 }
 
 // noJob is beyond the ID of every job.
@@ -80,5 +82,5 @@ const noJob = math.MaxUint64
 // Refusal returns a command that stands for a refused Put under its idempotency key. It changes nothing, in every
 // release that has queues.
 func (c Command) Refusal() Command {
-	return Command{Kind: Retry, Queue: c.Queue, ID: noJob, Attempts: c.Attempts, Reason: fmt.Sprintf("%x", sha256.Sum256(c.Value))}
+	return Command{Kind: Retry, Queue: c.Queue, ID: noJob, Attempts: c.Attempts, Reason: fmt.Sprintf("%x", sha256.Sum256(c.content()))}
 }

@@ -78,6 +78,18 @@ func (t *table) store(j Job) {
 	t.addToIndex(j, t.keys.Cost(key, stored))
 }
 
+// storeOld is store for many old jobs of one queue. One by one, each would move all the newer ones in the index.
+func (t *table) storeOld(queue string, jobs []Job) {
+	apart := table{keys: t.keys, queues: map[string]index{}, clocks: t.clocks}
+	for _, j := range jobs {
+		t.remove(j)
+		apart.store(j)
+	}
+	x := t.queues[queue]
+	x.merge(apart.queues[queue])
+	t.queues[queue] = x
+}
+
 func (t *table) remove(j Job) {
 	key := jobKey(j.Queue, j.ID)
 	t.removeFromIndex(key)
@@ -113,7 +125,10 @@ func (t *table) inState(s State) (jobs []Job) {
 // names is sorted, because all devices must take the same steps.
 func (t *table) names() []string { return slices.Sorted(maps.Keys(t.queues)) }
 
-// runningUnder returns the job of a lock.
+// heldBy returns the running jobs of a worker, oldest first.
+func (t *table) heldBy(w worker) []Job { return t.at(w.queue, t.queues[w.queue].heldBy(w.token)...) }
+
+// runningUnder returns the first job of a lock.
 func (t *table) runningUnder(queue string, token raft.Index) (Job, bool) {
 	id, has := t.queues[queue].runningUnder(token)
 	if !has {

@@ -135,7 +135,7 @@ func (w *Witness) hasBegun(j Job) bool {
 // signs returns what the cluster needs to know of the workers of one queue, and when that may change by time alone.
 func (w *Witness) signs(queue string, now raft.Time) (signs []Sign, next raft.Time) {
 	a := w.app
-	running := a.jobs.queues[queue].byState[Running]
+	running := a.jobs.queues[queue].firstRunning()
 	if len(running) == 0 {
 		return nil, 0
 	}
