@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -117,7 +118,7 @@ func (f *forwarder) forward(ctx context.Context, line outbox.Line, attempts *out
 	if len(front) == 0 {
 		return err
 	}
-	f.wantWorkerLevel(ctx)
+	f.wantQueueRules(ctx)
 	plan := attempts.Plan(front, f.knowsKey, f.Locks.State().Level() >= lock.LevelWorkers)
 	result, err := f.proposePlan(ctx, line, plan)
 	switch {
@@ -148,10 +149,14 @@ func (f *forwarder) proposePlan(ctx context.Context, line outbox.Line, plan outb
 	if err != nil {
 		return result, err
 	}
-	c := puts[0]
-	if c.Level() > max(f.Locks.State().Level(), lock.LevelQueues) { // asking the members would hold up the other lines
-		return result, fmt.Errorf("%w: a job with a time or an order waits until all members run and are upgraded; see edgeraft members list", ErrUpgradeNeeded)
+	level := max(f.Locks.State().Level(), lock.LevelQueues) // asking the members would hold up the other lines
+	if i := slices.IndexFunc(puts, func(put queue.Command) bool { return put.Level() > level }); i >= 0 {
+		puts = puts[:i]
 	}
+	if len(puts) == 0 {
+		return result, fmt.Errorf("%w: a batch, or a job with a time or an order, waits until all members run and are upgraded; see edgeraft members list", ErrUpgradeNeeded)
+	}
+	c := puts[0]
 	if err := f.useLevel(ctx, c.Level()); err != nil { // changeQueue would report that a program was refused
 		return result, err
 	}

@@ -49,7 +49,7 @@ func (s *Server) putViaOutbox(ctx context.Context, req *request, put queue.Comma
 	if err != nil {
 		return nil, err
 	}
-	kept := outbox.Put{Job: outbox.Job{Queue: put.Queue, Command: command, Key: []byte(req.key)}, User: req.user(), Repeatable: req.key != ""}
+	kept := outbox.Put{Job: outbox.Job{Queue: put.Queue, Command: command, More: len(put.More), Key: []byte(req.key)}, User: req.user(), Repeatable: req.key != ""}
 	kept.Sum = crc32.ChecksumIEEE(command)
 	if essence := put.Essence(); essence != nil {
 		kept.Sum = crc32.ChecksumIEEE(essence)
@@ -157,9 +157,11 @@ func (s *Server) listOutbox(_ context.Context, req *request) (any, error) {
 		page := answer
 		puts, err := putsOf(jobs)
 		for _, put := range puts {
-			page.Jobs = append(page.Jobs, api.Job{
-				Queue: put.Queue, State: api.JobOutbox, Bytes: api.BytesOf(put.Value), Ordered: put.Ordered, WithinMS: int64(put.Within),
-			})
+			for _, value := range put.Values() {
+				page.Jobs = append(page.Jobs, api.Job{
+					Queue: put.Queue, State: api.JobOutbox, Bytes: api.BytesOf(value), Ordered: put.Ordered, WithinMS: int64(put.Within),
+				})
+			}
 		}
 		if more {
 			page.Next = jobs[len(jobs)-1].Number

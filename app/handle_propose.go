@@ -17,6 +17,10 @@ type programNode interface {
 }
 
 func (s *Server) propose(ctx context.Context, req *request) (any, error) {
+	return s.proposeCommand(ctx, req, req.body)
+}
+
+func (s *Server) proposeCommand(ctx context.Context, req *request, command []byte) (any, error) {
 	encode := kv.Command
 	if node, ok := s.Node.(programNode); ok {
 		if err := node.PrepareProgram(ctx); err != nil {
@@ -24,7 +28,7 @@ func (s *Server) propose(ctx context.Context, req *request) (any, error) {
 		}
 		encode = node.EncodeCommand
 	}
-	applied, err := s.submit(ctx, req, encode(req.body))
+	applied, err := s.submit(ctx, req, encode(command))
 	if err != nil {
 		return nil, err
 	}

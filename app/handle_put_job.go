@@ -11,10 +11,10 @@ import (
 
 // readPut returns the checked command of a put. The request may be a repetition, or may have waited in the socket,
 // so only its caller knows when the time up to the deadline began.
-func (s *Server) readPut(req *request) (queue.Command, error) {
+func (s *Server) readPut(req *request, values [][]byte) (queue.Command, error) {
 	put := queue.Command{
-		Kind: queue.Put, Queue: req.name, Value: req.body, Attempts: api.DefaultAttempts, Ordered: req.flag("ordered"),
-		After: req.milliseconds("after", "0s"), Within: req.milliseconds("within", "0s"),
+		Kind: queue.Put, Queue: req.name, Value: values[0], More: values[1:], Attempts: api.DefaultAttempts,
+		Ordered: req.flag("ordered"), After: req.milliseconds("after", "0s"), Within: req.milliseconds("within", "0s"),
 	}
 	firstTry := req.milliseconds("uptime", "0s")
 	if attempts, given := req.uint("attempts"); given {
@@ -57,8 +57,13 @@ func (s *Server) timed(ctx context.Context, c queue.Command) queue.Command {
 }
 
 func (s *Server) putJob(ctx context.Context, req *request) (any, error) {
+	return s.putValues(ctx, req, [][]byte{req.body})
+}
+
+// putValues stores a job for each value, or none.
+func (s *Server) putValues(ctx context.Context, req *request, values [][]byte) (any, error) {
 	viaOutbox := req.flag("outbox")
-	put, err := s.readPut(req)
+	put, err := s.readPut(req, values)
 	if err != nil {
 		return nil, err
 	}

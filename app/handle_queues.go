@@ -179,7 +179,7 @@ func (s *Server) changeQueue(ctx context.Context, req *request, c queue.Command)
 	if err := s.needLevel(ctx, c.Level()); err != nil {
 		return queue.Result{}, err
 	}
-	s.wantWorkerLevel(ctx)
+	s.wantQueueRules(ctx)
 	command, err := s.timed(ctx, c).Encode()
 	if err != nil {
 		return queue.Result{}, err

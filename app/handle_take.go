@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"net/http"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -29,9 +30,19 @@ func (req *request) wait() time.Duration {
 	return wait
 }
 
-// takeJob answers with the job of the caller's lock, and waits for one if the lock has none.
+// batchSize reads how many jobs a worker takes at once. It is 0 for a worker that knows no batches.
+func (req *request) batchSize() int {
+	size, given := req.uint("batch")
+	if given && (size == 0 || size > api.MaxBatch) {
+		req.refuseValue(badRequest("batch=%d: give 1 to %d", size, api.MaxBatch))
+	}
+	return int(min(size, api.MaxBatch))
+}
+
+// takeJob answers with the jobs of the caller's lock, and waits for some if the lock has none.
 func (s *Server) takeJob(ctx context.Context, req *request) (any, error) {
 	wait := req.wait()
+	size := req.batchSize()
 	held, err := s.storedLock(ctx, req, req.query["lock"])
 	if err != nil {
 		return nil, err
@@ -42,31 +53,46 @@ func (s *Server) takeJob(ctx context.Context, req *request) (any, error) {
 	if err := s.Node.Barrier(ctx); err != nil {
 		return nil, readFailure(err)
 	}
-	s.wantWorkerLevel(ctx)
+	s.wantQueueRules(ctx)
 	ctx, cancel := context.WithTimeout(req.r.Context(), wait+req.timeout)
 	defer cancel()
-	return s.awaitJob(ctx, req, held, time.Now().Add(wait))
+	jobs, err := s.awaitJobs(ctx, req, held, size, time.Now().Add(wait))
+	switch {
+	case err != nil:
+		return nil, err
+	case len(jobs) > max(size, 1): // the caller's report would count for jobs that it has not seen
+		return nil, fail(http.StatusConflict, api.CodeConflict, "this lock has a batch of %d jobs; ask for it again with batch=%d", len(jobs), len(jobs))
+	case size > 0:
+		return lazy(func() (any, error) { return api.Jobs{Jobs: s.describeTaken(jobs)}, nil }), nil
+	case len(jobs) == 0:
+		return api.Taken{}, nil
+	}
+	return lazy(func() (any, error) { return api.Taken{Job: &s.describeTaken(jobs)[0]}, nil }), nil
 }
 
-func (s *Server) awaitJob(ctx context.Context, req *request, held lock.Held, until time.Time) (any, error) {
+func (s *Server) awaitJobs(ctx context.Context, req *request, held lock.Held, size int, until time.Time) ([]queue.Job, error) {
 	var readySince time.Time
 	mayEnlist := time.Until(until) > 0 // once in a call, because a full list drops workers
 	for {
 		now := max(s.Node.ClusterTime(), clockSlack) - clockSlack
 		p, take := s.workers.Prospect(req.name, held, now)
+		if s.Locks.State().Level() >= lock.LevelBatches { // until then each job comes alone
+			take.Batch = uint64(size)
+		}
 		if !s.Locks.State().Holds(held.Name, held.Token) {
-			return api.Taken{}, lockLost(lock.Held{Name: req.query["lock"], Token: held.Token})
+			return nil, lockLost(lock.Held{Name: req.query["lock"], Token: held.Token})
 		}
 		if p.Job != nil {
 			inTime, err := s.expireIfLate(ctx, req, *p.Job)
 			if err != nil {
-				return api.Taken{}, err
+				return nil, err
 			}
-			if !inTime {
+			batch := s.Queues.Batch(*p.Job)
+			if !inTime || len(batch) == 0 {
 				continue
 			}
 			s.workers.Sends(*p.Job)
-			return s.taken(*p.Job), nil
+			return batch, nil
 		}
 		if p.Ready == 0 {
 			readySince = time.Time{}
@@ -82,22 +108,23 @@ func (s *Server) awaitJob(ctx context.Context, req *request, held lock.Held, unt
 		case wait > 0:
 			err = s.awaitChange(ctx, p.Changed, wait)
 		case p.Ready == 0:
-			return api.Taken{}, nil
+			return nil, nil
 		default:
 			_, err = s.changeQueue(ctx, req, take)
 		}
 		if err != nil {
-			return api.Taken{}, err
+			return nil, err
 		}
 	}
 }
 
-func (s *Server) taken(j queue.Job) lazy {
-	return func() (any, error) {
-		job := s.describeJob(j)
-		job.Receipt = uint64(j.Receipt)
-		return api.Taken{Job: &job}, nil
+func (s *Server) describeTaken(jobs []queue.Job) []api.Job {
+	taken := make([]api.Job, len(jobs))
+	for i, j := range jobs {
+		taken[i] = s.describeJob(j)
+		taken[i].Receipt = uint64(j.Receipt)
 	}
+	return taken
 }
 
 // untilTurn returns how long a worker waits before it proposes a take, or looks again.

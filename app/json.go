@@ -27,7 +27,8 @@ func (req *request) decode(ctx context.Context, v any) error {
 	}
 	defer turn.free()
 	if countCommas(req.body) >= maxJSONValues {
-		return badRequest("the body has more than %d values of JSON; a transaction may have %d elements in each list", maxJSONValues, kv.MaxSteps)
+		return badRequest("the body has more than %d values of JSON; a transaction may have %d elements in each list, and a batch %d",
+			maxJSONValues, kv.MaxSteps, kv.MaxBatchCommands)
 	}
 	return req.json(v)
 }

@@ -52,15 +52,16 @@ func (s *Server) keepCommandsOnDemand(ctx context.Context) {
 	s.raiseOnDemand(ctx, lock.LevelQueues, s.commandsRead, func() {})
 }
 
-// trackWorkersOnDemand raises the level once a program has used a queue, and all members know the level. Until then
-// queues go by the rules that all members have.
-func (s *Server) trackWorkersOnDemand(ctx context.Context) {
-	s.raiseOnDemand(ctx, lock.LevelWorkers, s.workers.used, s.workers.endFirstTry)
+// upgradeQueuesOnDemand raises the level once a program has used a queue, step by step as all members know each level.
+// Until then queues go by the rules that all members have.
+func (s *Server) upgradeQueuesOnDemand(ctx context.Context) {
+	s.raiseOnDemand(ctx, lock.LevelWorkers, s.workers.used, func() {})
+	s.raiseOnDemand(ctx, lock.LevelBatches, always, s.workers.endFirstTry)
 }
 
-// wantWorkerLevel lets the first calls on queues wait a moment for lock.LevelWorkers, so that they get its rules.
-func (s *Server) wantWorkerLevel(ctx context.Context) {
-	if s.Locks.State().Level() >= lock.LevelWorkers {
+// wantQueueRules lets the first calls on queues wait a moment for the newest rules.
+func (s *Server) wantQueueRules(ctx context.Context) {
+	if s.Locks.State().Level() >= lock.LevelBatches {
 		return
 	}
 	acquire(s.workers.used)

@@ -57,7 +57,9 @@ func smallBody(*Server) int   { return maxSmallBody }
 // fixedPaths has the calls with a fixed path.
 var fixedPaths = map[string][]endpoint{
 	"/v1/propose": {{method: http.MethodPost, params: []string{"timeout"}, body: valueBody, keyed: true, right: toPropose, serve: (*Server).propose}},
-	"/v1/txn":     {{method: http.MethodPost, params: []string{"lock", "token", "ephemeral", "timeout"}, body: (*Server).maxTxnBody, keyed: true, right: anyGrant, serve: withJSON((*Server).txn)}},
+	"/v1/propose/batch": {{method: http.MethodPost, params: []string{"timeout"}, body: (*Server).maxBatchBody, keyed: true,
+		right: toPropose, serve: withJSON((*Server).proposeBatch)}},
+	"/v1/txn": {{method: http.MethodPost, params: []string{"lock", "token", "ephemeral", "timeout"}, body: (*Server).maxTxnBody, keyed: true, right: anyGrant, serve: withJSON((*Server).txn)}},
 	"/v1/kv": {{method: http.MethodGet, params: []string{"prefix", "after", "limit", "consistency", "timeout"},
 		right: anyGrant, serve: (*Server).list}},
 	"/v1/backup":  {{method: http.MethodGet, params: []string{"consistency", "timeout"}, serve: (*Server).backup}},
@@ -175,11 +177,15 @@ var objectCalls = map[string][]endpoint{
 	},
 }
 
+var putParams = []string{"attempts", "after", "within", "uptime", "ordered", "outbox", "timeout"}
+
 // queueCalls has the calls on one queue, by the part of the path after the name.
 var queueCalls = map[string][]endpoint{
-	"":       {{method: http.MethodGet, params: []string{"state", "after", "limit", "consistency", "timeout"}, right: named(access.Queue), serve: onQueue((*Server).listJobs)}},
-	"put":    {{method: http.MethodPost, params: []string{"attempts", "after", "within", "uptime", "ordered", "outbox", "timeout"}, body: valueBody, keyed: true, right: named(access.Enqueue), serve: onQueue((*Server).putJob)}},
-	"take":   {{method: http.MethodPost, params: []string{"lock", "token", "wait", "timeout"}, lane: streamLane, right: named(access.Queue), serve: onQueue((*Server).takeJob)}},
+	"":    {{method: http.MethodGet, params: []string{"state", "after", "limit", "consistency", "timeout"}, right: named(access.Queue), serve: onQueue((*Server).listJobs)}},
+	"put": {{method: http.MethodPost, params: putParams, body: valueBody, keyed: true, right: named(access.Enqueue), serve: onQueue((*Server).putJob)}},
+	"put/batch": {{method: http.MethodPost, params: putParams, body: (*Server).maxBatchBody, keyed: true,
+		right: named(access.Enqueue), serve: onQueue(withJSON((*Server).putBatch))}},
+	"take":   {{method: http.MethodPost, params: []string{"lock", "token", "wait", "batch", "timeout"}, lane: streamLane, right: named(access.Queue), serve: onQueue((*Server).takeJob)}},
 	"begin":  {{method: http.MethodPost, params: []string{"id", "receipt", "timeout"}, right: named(access.Queue), serve: onQueue((*Server).beginJob)}},
 	"watch":  {{method: http.MethodPost, params: []string{"id", "receipt", "wait", "timeout"}, lane: streamLane, right: named(access.Queue), serve: onQueue((*Server).watchJob)}},
 	"done":   {{method: http.MethodPost, params: []string{"id", "receipt", "timeout"}, right: named(access.Queue), serve: onQueue(endAttempt(queue.Done))}},

@@ -108,7 +108,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler
 	tasks.Go(func() { s.storeWhenDue(s.stopping) })
 	tasks.Go(func() { s.timeJobs(s.stopping) })
 	tasks.Go(func() { s.keepCommandsOnDemand(s.stopping) })
-	tasks.Go(func() { s.trackWorkersOnDemand(s.stopping) })
+	tasks.Go(func() { s.upgradeQueuesOnDemand(s.stopping) })
 	tasks.Go(func() { s.tendQueues(s.stopping) })
 	tasks.Go(func() { s.forwardOutbox(s.stopping) })
 	served := make(chan error, 1)

@@ -27,7 +27,7 @@ type workers struct {
 	called wakeup.Signal // by a worker that has a job
 
 	used        chan struct{} // one slot, taken by a call on a queue
-	firstTry    chan struct{} // closed once calls no longer wait for lock.LevelWorkers
+	firstTry    chan struct{} // closed once calls no longer wait for the newest rules
 	endFirstTry func()
 }
 

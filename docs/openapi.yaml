@@ -148,6 +148,27 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Applied"}}}
         default: {$ref: "#/components/responses/Error"}
 
+  /v1/propose/batch:
+    post:
+      operationId: proposeBatch
+      summary: Commit many commands at once
+      description: >-
+        All commands are committed in order under one index, or none. An agent with an App or with `bridge.propose` answers `too_large` to
+        more than one.
+      parameters:
+        - $ref: "#/components/parameters/idempotencyKey"
+        - $ref: "#/components/parameters/keySince"
+        - $ref: "#/components/parameters/timeout"
+      requestBody: {$ref: "#/components/requestBodies/Batch"}
+      responses:
+        "200":
+          description: The commands are applied.
+          headers:
+            Edgeraft-Index: {$ref: "#/components/headers/Index"}
+            Edgeraft-Repeated: {$ref: "#/components/headers/Repeated"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Applied"}}}
+        default: {$ref: "#/components/responses/Error"}
+
   /v1/watch:
     get:
       operationId: watch
@@ -360,30 +381,12 @@ paths:
       operationId: putJob
       summary: Add a job
       parameters:
-        - name: attempts
-          in: query
-          description: The number of failures after which the job is set aside. 5 by default.
-          schema: {type: integer, minimum: 1, maximum: 1000}
-        - name: outbox
-          in: query
-          description: Without a quorum, keep the job on this device and forward it later. See programs/outbox.md.
-          schema: {type: boolean}
-        - name: after
-          in: query
-          description: The job does not begin earlier. Time without a quorum does not count.
-          schema: {$ref: "#/components/schemas/Duration"}
-        - name: within
-          in: query
-          description: The job is set aside unless it is known to begin within this time, counted from the end of `after`.
-          schema: {$ref: "#/components/schemas/Duration"}
-        - name: uptime
-          in: query
-          description: The device's CLOCK_BOOTTIME at the first try. The deadline then includes the time that the put itself has taken.
-          schema: {$ref: "#/components/schemas/Duration"}
-        - name: ordered
-          in: query
-          description: Later jobs wait until this one is done or set aside.
-          schema: {type: boolean}
+        - $ref: "#/components/parameters/jobAttempts"
+        - $ref: "#/components/parameters/jobOutbox"
+        - $ref: "#/components/parameters/jobAfter"
+        - $ref: "#/components/parameters/jobWithin"
+        - $ref: "#/components/parameters/jobUptime"
+        - $ref: "#/components/parameters/jobOrdered"
         - $ref: "#/components/parameters/idempotencyKey"
         - $ref: "#/components/parameters/keySince"
         - $ref: "#/components/parameters/timeout"
@@ -391,6 +394,32 @@ paths:
       responses:
         "200":
           description: The job is stored.
+          headers:
+            Edgeraft-Index: {$ref: "#/components/headers/Index"}
+            Edgeraft-Repeated: {$ref: "#/components/headers/Repeated"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Queued"}}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /v1/queues/{name}/put/batch:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    post:
+      operationId: putJobs
+      summary: Add many jobs at once
+      description: All jobs are stored in order, or none. The options hold for each.
+      parameters:
+        - $ref: "#/components/parameters/jobAttempts"
+        - $ref: "#/components/parameters/jobOutbox"
+        - $ref: "#/components/parameters/jobAfter"
+        - $ref: "#/components/parameters/jobWithin"
+        - $ref: "#/components/parameters/jobUptime"
+        - $ref: "#/components/parameters/jobOrdered"
+        - $ref: "#/components/parameters/idempotencyKey"
+        - $ref: "#/components/parameters/keySince"
+        - $ref: "#/components/parameters/timeout"
+      requestBody: {$ref: "#/components/requestBodies/Batch"}
+      responses:
+        "200":
+          description: The jobs are stored. The first has the `id`, and the others have the next ones.
           headers:
             Edgeraft-Index: {$ref: "#/components/headers/Index"}
             Edgeraft-Repeated: {$ref: "#/components/headers/Repeated"}
@@ -440,10 +469,16 @@ paths:
           in: query
           description: How long to wait for a job, on top of `timeout`. 0s by default, and at most 60s.
           schema: {$ref: "#/components/schemas/Duration"}
+        - name: batch
+          in: query
+          description: >-
+            Take up to so many jobs. The further calls name the first, and count for all. If a batch is not done, that counts against no job,
+            and each of its jobs then comes alone.
+          schema: {type: integer, minimum: 1, maximum: 1000}
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: The job, or no field if none came.
+          description: The `job`, or no field if none came. With `batch`, the `jobs`, which may be none.
           content: {application/json: {schema: {$ref: "#/components/schemas/Taken"}}}
         default: {$ref: "#/components/responses/Error"}
 
@@ -976,6 +1011,36 @@ components:
       required: true
       description: The token from /acquire.
       schema: {type: integer, format: int64}
+    jobAttempts:
+      name: attempts
+      in: query
+      description: The number of failures after which the job is set aside. 5 by default.
+      schema: {type: integer, minimum: 1, maximum: 1000}
+    jobOutbox:
+      name: outbox
+      in: query
+      description: If the cluster cannot take the job now, keep it on this device and forward it later. See programs/outbox.md.
+      schema: {type: boolean}
+    jobAfter:
+      name: after
+      in: query
+      description: The job does not begin earlier. Time without a quorum does not count.
+      schema: {$ref: "#/components/schemas/Duration"}
+    jobWithin:
+      name: within
+      in: query
+      description: The job is set aside unless it is known to begin within this time, counted from the end of `after`.
+      schema: {$ref: "#/components/schemas/Duration"}
+    jobUptime:
+      name: uptime
+      in: query
+      description: The device's CLOCK_BOOTTIME at the first try. The deadline then includes the time that the put itself has taken.
+      schema: {$ref: "#/components/schemas/Duration"}
+    jobOrdered:
+      name: ordered
+      in: query
+      description: Later jobs wait until this one is done or set aside.
+      schema: {type: boolean}
     jobID:
       name: id
       in: query
@@ -1056,6 +1121,9 @@ components:
     Reason:
       description: Up to 4 KiB of UTF-8 text for people.
       content: {application/octet-stream: {schema: {type: string, format: binary}}}
+    Batch:
+      required: true
+      content: {application/json: {schema: {$ref: "#/components/schemas/Batch"}}}
     Txn:
       required: true
       content: {application/json: {schema: {$ref: "#/components/schemas/Txn"}}}
@@ -1142,6 +1210,22 @@ components:
         value: {type: string}
         value_base64: {type: string, format: byte}
         ttl: {$ref: "#/components/schemas/Duration"}
+    Batch:
+      type: object
+      required: [values]
+      properties:
+        values:
+          type: array
+          description: Together they have up to 64 KiB by default.
+          minItems: 1
+          maxItems: 1000
+          items: {$ref: "#/components/schemas/Value"}
+    Value:
+      type: object
+      description: It has one of the two fields.
+      properties:
+        value: {type: string}
+        value_base64: {type: string, format: byte}
     TxnResult:
       type: object
       required: [index, term, succeeded]
@@ -1241,6 +1325,7 @@ components:
       type: object
       properties:
         job: {$ref: "#/components/schemas/Job"}
+        jobs: {type: array, items: {$ref: "#/components/schemas/Job"}}
     JobCount:
       type: object
       required: [count]

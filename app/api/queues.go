@@ -64,7 +64,7 @@ type Job struct {
 	WithinMS  int64 `json:"within_ms,omitempty"`  // the age at which it is set aside
 }
 
-// Jobs is the answer of GET /v1/queues/NAME.
+// Jobs is the answer of GET /v1/queues/NAME, and of a take with ?batch=.
 type Jobs struct {
 	Jobs []Job  `json:"jobs"`
 	Next uint64 `json:"next,omitempty"` // for ?after= of the next page
@@ -72,7 +72,7 @@ type Jobs struct {
 
 // Queued is the answer of a put.
 type Queued struct {
-	ID uint64 `json:"id,omitempty"`
+	ID uint64 `json:"id,omitempty"` // the further jobs of a batch have the next IDs
 	// Outbox means that the job is not committed yet. Only this device has it, and it has no ID.
 	Outbox bool `json:"outbox,omitempty"`
 }

@@ -13,21 +13,29 @@ import (
 
 // PutJobViaOutbox is PutJob, but also succeeds without a quorum. The answer then has Outbox instead of an ID: the job
 // is on this device's card, and the agent forwards it later. It repeats the call after a lost answer, so it needs no Retry.
-func (c *Client) PutJobViaOutbox(ctx context.Context, queue string, value []byte, opts JobOptions) (queued api.Queued, err error) {
+func (c *Client) PutJobViaOutbox(ctx context.Context, queue string, value []byte, opts JobOptions) (api.Queued, error) {
+	return c.viaOutbox(ctx, opts, func(ctx context.Context, keyed *Client, query url.Values) (api.Queued, error) {
+		r := queueCall(queue, "put", query)
+		r.body = bytes.NewReader(value)
+		r.keyed = true
+		return ask[api.Queued](ctx, keyed, r)
+	})
+}
+
+// viaOutbox repeats a put, and gives it the parameters of each try.
+func (c *Client) viaOutbox(ctx context.Context, opts JobOptions, put func(context.Context, *Client, url.Values) (api.Queued, error)) (queued api.Queued, err error) {
 	key := c.key
 	if key == (Key{}) {
 		key.Text = rand.Text() // NewKey may need a quorum, and the agent supplies Since
 	}
 	err = c.Retry(ctx, key, func(ctx context.Context, keyed *Client) error {
-		r := queueCall(queue, "put", opts.query(keyed.firstTry))
-		r.query.Set("outbox", "true")
+		query := opts.query(keyed.firstTry)
+		query.Set("outbox", "true")
 		if deadline, ok := ctx.Deadline(); ok { // the agent turns to its outbox after half of the time
 			left := time.Until(deadline).Truncate(time.Millisecond)
-			r.query.Set("timeout", min(max(left, time.Millisecond), agentTimeout).String())
+			query.Set("timeout", min(max(left, time.Millisecond), agentTimeout).String())
 		}
-		r.body = bytes.NewReader(value)
-		r.keyed = true
-		queued, err = ask[api.Queued](ctx, keyed, r)
+		queued, err = put(ctx, keyed, query)
 		return err
 	})
 	return queued, err

@@ -206,7 +206,7 @@ func (a *agent) serverConfig(d *device) server.Config {
 			Boot:            id.Boot,
 			AcceptSnapshot:  a.program.acceptsSnapshot,
 			Founding:        foundingConfig(a.cfg, id),
-			MaxCommandBytes: a.cfg.Limits.CommandBytes + kv.MaxOverhead + envelope.MaxOverhead,
+			MaxCommandBytes: a.cfg.Limits.CommandBytes + kv.MaxOverhead + kv.MaxBatchFraming + envelope.MaxOverhead,
 			// The sockets decide whom to refuse, so there is room for what they admit together.
 			MaxProposals:     4 * raft.DefaultMaxProposals,
 			MaxProposalBytes: 2 * raft.DefaultMaxProposalBytes,

@@ -36,6 +36,17 @@ func (a *agent) EncodeCommand(command []byte) []byte {
 	return encodeProgramCommand(command)
 }
 
+// NeedsIndexPerCommand names the reader for which the commands of a batch would look like repetitions of the first.
+func (a *agent) NeedsIndexPerCommand() string {
+	switch {
+	case a.program != nil:
+		return "the App of this agent"
+	case a.cfg.Bridge.Propose:
+		return "the bridge (bridge.propose)"
+	}
+	return ""
+}
+
 // App is the state machine of a program that contains the agent.
 type App interface {
 	Apply(e raft.Entry) []byte

@@ -75,8 +75,12 @@ func (s *session) publishCommands(ctx context.Context) error {
 	for {
 		at := s.position()
 		var err error
+		var batch uint64 // the last index that has several commands
 		watchErr := s.agent.Watch(ctx, client.WatchOptions{From: at.Next, Progress: true}, func(e api.Event) error {
-			err = s.publishCommand(ctx, e)
+			if e.More && e.Kind == string(kv.EventCommand) {
+				batch = e.Index
+			}
+			err = s.publishCommand(ctx, e, e.Index == batch)
 			return err
 		})
 		if err != nil {
@@ -92,8 +96,12 @@ func (s *session) publishCommands(ctx context.Context) error {
 	}
 }
 
+// errBatch is why a batch is left out. Clients ignore an index that they know, so they would lose all commands but the
+// first without noticing.
+var errBatch = errors.New("it is a batch, which a device without bridge.propose has accepted; set that on all devices")
+
 // publishCommand moves the position past an event, and publishes the event if it is a command.
-func (s *session) publishCommand(ctx context.Context, e api.Event) error {
+func (s *session) publishCommand(ctx context.Context, e api.Event, inBatch bool) error {
 	if e.Kind == api.KindNoLeader || e.More {
 		return nil // a command is the last event of its index
 	}
@@ -104,8 +112,11 @@ func (s *session) publishCommand(ctx context.Context, e api.Event) error {
 		return nil
 	}
 	command := api.BridgeCommand{Index: e.Index, Previous: at.Previous, Bytes: e.Bytes}
-	err := s.broker.Publish(ctx, mqttcomms.Message{Topic: s.topics.of(levelCommands), Payload: toJSON(command)})
-	if errors.Is(err, mqttcomms.ErrTooLarge) {
+	err := errBatch
+	if !inBatch {
+		err = s.broker.Publish(ctx, mqttcomms.Message{Topic: s.topics.of(levelCommands), Payload: toJSON(command)})
+	}
+	if inBatch || errors.Is(err, mqttcomms.ErrTooLarge) {
 		s.tally.addUnpublished()
 		s.losses.addCommand(e.Index, err, time.Now())
 		s.cfg.Log.Warn("the bridge leaves out a command", "index", e.Index, "error", err)

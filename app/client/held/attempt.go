@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -46,11 +45,12 @@ func judge(result, stopped error) (outcome, error) {
 }
 
 // attempt calls do while the session is sure to hold. The error is the reason for the outcome.
-func (o Options) attempt(alive context.Context, s *session, job api.Job, do func(context.Context, Job) error) (outcome, error) {
-	value, err := job.Data()
+func (o Options) attempt(alive context.Context, s *session, jobs []api.Job, do func(context.Context, Batch) error) (outcome, error) {
+	batch, err := batchOf(s, jobs)
 	if err != nil {
 		return failed, err
 	}
+	job := jobs[0]
 	if err := o.begin(alive, s, job); client.Code(err) == api.CodeJobLost {
 		return gone, nil
 	} else if err != nil {
@@ -71,10 +71,8 @@ func (o Options) attempt(alive context.Context, s *session, job api.Job, do func
 	}()
 	go s.watch(work, job, stop)
 
-	var complete atomic.Bool
-	fence := client.Fence{Lock: s.Name, Token: s.Token}
-	err = do(work, Job{ID: job.ID, Value: value, Attempts: job.Attempts, Fence: fence, session: s, complete: &complete})
-	if complete.Load() {
+	err = do(work, batch)
+	if batch.complete.Load() {
 		return done, nil
 	}
 	if now() >= s.until(stopAt) {

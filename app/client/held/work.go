@@ -62,23 +62,38 @@ func (j Job) Deadline() raft.Time { return j.session.until(endBy) }
 // because many functions answer the end of their context with nil. Job.Complete prevents that. The context also ends
 // when the job is dropped, and after Options.MaxTime. context.Cause tells the reason.
 func Work(ctx context.Context, agent *client.Client, queue string, opts Options, do func(context.Context, Job) error) error {
-	return opts.inSessions(ctx, agent, func(alive context.Context, s *session) error {
+	take := func(ctx context.Context, s *session) ([]api.Job, error) {
+		job, err := agent.TakeJob(ctx, queue, s.Name, s.Token, takeWait)
+		if job == nil {
+			return nil, err
+		}
+		return []api.Job{*job}, err
+	}
+	return opts.work(ctx, agent, take, func(ctx context.Context, b Batch) error {
+		only := b.Jobs[0]
+		return do(ctx, Job{ID: only.ID, Value: only.Value, Attempts: only.Attempts, Fence: b.Fence, session: b.session, complete: b.complete})
+	})
+}
+
+// work is the loop of a worker. The first job of a batch stands for all of them in the calls to the agent.
+func (o Options) work(ctx context.Context, agent *client.Client, take func(context.Context, *session) ([]api.Job, error), do func(context.Context, Batch) error) error {
+	return o.inSessions(ctx, agent, func(alive context.Context, s *session) error {
 		for alive.Err() == nil {
-			var job *api.Job
-			err := opts.persist(alive, func() (err error) {
-				job, err = agent.TakeJob(alive, queue, s.Name, s.Token, takeWait)
+			var jobs []api.Job
+			err := o.persist(alive, func() (err error) {
+				jobs, err = take(alive, s)
 				return err
 			})
 			if err != nil {
 				return fmt.Errorf("take a job: %w", err)
 			}
-			if job == nil {
+			if len(jobs) == 0 {
 				continue
 			}
-			result, reason := opts.attempt(alive, s, *job, do)
-			opts.settle(ctx, agent, *job, result, reason)
+			result, reason := o.attempt(alive, s, jobs, do)
+			o.settle(ctx, agent, jobs[0], result, reason)
 			if result == unstarted {
-				return fmt.Errorf("begin job %d: %w", job.ID, reason)
+				return fmt.Errorf("begin job %d: %w", jobs[0].ID, reason)
 			}
 		}
 		return nil

@@ -18,7 +18,7 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// shortLine is the number of jobs that the cluster takes within a moment, even one by one.
+// shortLine is the number of puts that the cluster takes within a moment, even one by one.
 const shortLine = 32
 
 // Errors of a Box.
@@ -184,7 +184,7 @@ func (b *Box) AwaitEmpty(ctx context.Context, queue string) bool {
 		if l.Jobs == 0 {
 			return true
 		}
-		if !l.flowing || l.Jobs > shortLine {
+		if !l.flowing || l.last-l.gone > shortLine {
 			return false
 		}
 		select {
@@ -196,7 +196,7 @@ func (b *Box) AwaitEmpty(ctx context.Context, queue string) bool {
 	}
 }
 
-// Read returns the oldest jobs of a queue after a number, within both limits. The first may exceed maxBytes.
+// Read returns the oldest jobs of a queue after a number, within both limits. The first put may exceed them.
 func (b *Box) Read(queue string, after uint64, maxJobs, maxBytes int) (jobs []Job, more bool, err error) {
 	b.mu.Lock()
 	l := b.lines[queue]
@@ -213,9 +213,9 @@ func (b *Box) Read(queue string, after uint64, maxJobs, maxBytes int) (jobs []Jo
 			if err != nil {
 				return err
 			}
+			maxJobs -= j.count()
 			maxBytes -= len(j.Command)
-			tooLarge := maxBytes < 0 && len(jobs) > 0
-			if more = tooLarge || len(jobs) == maxJobs; more {
+			if more = min(maxJobs, maxBytes) < 0 && len(jobs) > 0; more {
 				break
 			}
 			jobs = append(jobs, j)
@@ -236,7 +236,7 @@ func (b *Box) Forwarded(from Line, jobs []Job) {
 		}
 		for _, j := range jobs {
 			l.gone = j.Number
-			l.Jobs--
+			l.Jobs -= j.count()
 			l.Bytes -= j.cost()
 		}
 		l.Obstacle = nil

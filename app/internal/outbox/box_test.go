@@ -46,7 +46,7 @@ func putOf(text string) Put {
 }
 
 func jobsOf(t *testing.T, b *Box) []Job {
-	jobs, _, err := b.Read("q", 0, -1, MaxBytes)
+	jobs, _, err := b.Read("q", 0, MaxBytes, MaxBytes)
 	must(t, err)
 	return jobs
 }

@@ -21,7 +21,7 @@ var halves = fair.Pool{Reserve: MaxBytes, Factor: 1}
 type Line struct {
 	Queue string
 	User  []string // who began it, as fair.Claim names users; a restart forgets that
-	Jobs  int
+	Jobs  int      // each job of a batch counts
 	Bytes int
 	// Obstacle is why the last attempt to forward has failed, or nil.
 	Obstacle error
@@ -56,7 +56,7 @@ func (l Line) with(j Job) Line {
 		l.swept = l.gone
 	}
 	l.last = j.Number
-	l.Jobs++
+	l.Jobs += j.count()
 	l.Bytes += j.cost()
 	return l
 }

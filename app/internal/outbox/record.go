@@ -11,7 +11,10 @@ import (
 )
 
 const (
-	version     = 1
+	version = 1
+	// batchVersion is for a Job with More. Release 0.6 refuses such a file, where it would take the field for damage.
+	batchVersion = 2
+
 	jobsBucket  = "jobs"
 	keysBucket  = "keys"
 	linesBucket = "lines"
@@ -25,7 +28,7 @@ var (
 	errVersion  = errors.New("a later release of edgeraft has written it")
 )
 
-// Job is a put that waits in the outbox.
+// Job is a put that waits in the outbox. A batch is one Job, so that it stays all or nothing.
 type Job struct {
 	Queue  string `cbor:"-"`
 	Number uint64 `cbor:"-"` // its place in the line; Add sets it
@@ -38,9 +41,13 @@ type Job struct {
 	Key []byte `cbor:"3,keyasint,omitempty"`
 	// Proposed means that a proposal with Key may still be under way.
 	Proposed bool `cbor:"4,keyasint,omitempty"`
+	// More is the number of jobs that Command puts after the first.
+	More int `cbor:"5,keyasint,omitempty"`
 }
 
-func (j Job) cost() int { return jobOverhead + len(j.Queue) + len(j.Command) + len(j.Key) }
+func (j Job) count() int { return 1 + j.More }
+
+func (j Job) cost() int { return j.count()*jobOverhead + len(j.Queue) + len(j.Command) + len(j.Key) }
 
 func (j Job) follows(before Job) bool {
 	return j.Number == before.Number+1 && bytes.Equal(j.Series, before.Series)
@@ -73,6 +80,9 @@ func encode(key []byte, v any) ([]byte, error) {
 		return nil, err
 	}
 	body = append([]byte{version}, body...)
+	if j, isJob := v.(Job); isJob && j.More > 0 {
+		body[0] = batchVersion
+	}
 	return binary.BigEndian.AppendUint32(body, checksum(key, body)), nil
 }
 
@@ -81,7 +91,7 @@ func decode(key, value []byte, v any) error {
 	if end < 1 || binary.BigEndian.Uint32(value[end:]) != checksum(key, value[:end]) {
 		return errChecksum
 	}
-	if value[0] != version {
+	if value[0] != version && value[0] != batchVersion {
 		return errVersion
 	}
 	return wire.Unmarshal(bytes.Clone(value[1:end]), v) // value may lie in bbolt's memory map

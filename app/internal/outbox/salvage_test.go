@@ -24,7 +24,7 @@ func addTo(t *testing.T, b *Box, queue, text string, n int) {
 
 func waitingIn(t *testing.T, b *Box) (texts []string) {
 	for _, l := range b.State().Lines {
-		jobs, _, err := b.Read(l.Queue, 0, -1, MaxBytes)
+		jobs, _, err := b.Read(l.Queue, 0, MaxBytes, MaxBytes)
 		must(t, err)
 		for _, j := range jobs {
 			texts = append(texts, l.Queue+" "+string(bytes.TrimSpace(j.Command)))
