@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
@@ -17,11 +18,16 @@ import (
 var proposeCommand = command{
 	name: "propose", args: "[COMMAND|-]", max: 1, scope: scopeAgent, json: true,
 	summary: "commit an opaque command (argument or standard input) and print its index",
-	details: "It prints the index when the command is committed and applied. If the application has a result, the next line has it.",
-	example: "edgeraft propose 'valve 3 open'\nedgeraft propose < command.bin\nedgeraft propose --idempotency-key order-4711 'pay 5'     # can be repeated safely",
+	details: "It prints the index when the command is committed and applied. If the application has a result, the next line has it.\n" + linesHelp,
+	example: "edgeraft propose 'valve 3 open'\nedgeraft propose < command.bin\nedgeraft propose --idempotency-key order-4711 'pay 5'     # can be repeated safely\n" +
+		"sensor | edgeraft propose --lines",
 	define: func(fs *flag.FlagSet) action {
 		key := keyFlags(fs)
+		byLine := linesFlag(fs, "command")
 		return func(ctx context.Context, inv *invocation) error {
+			if *byLine {
+				return inv.sendLines(ctx, inv.args, key, "committed", proposeBatch)
+			}
 			body, err := inv.argOrInput(0)
 			if err == nil && len(body) == 0 {
 				err = usageError{"the command is empty; give it as an argument or on standard input"}
@@ -44,6 +50,13 @@ var proposeCommand = command{
 			})
 		}
 	},
+}
+
+func proposeBatch(ctx context.Context, agent *client.Client, commands [][]byte, _ time.Time) error {
+	return agent.Retry(ctx, client.Key{}, func(ctx context.Context, keyed *client.Client) error {
+		_, err := keyed.ProposeBatch(ctx, commands)
+		return err
+	})
 }
 
 var getCommand = command{

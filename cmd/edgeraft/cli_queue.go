@@ -16,20 +16,27 @@ import (
 )
 
 var queuePutCommand = command{
-	name: "queue put", args: "NAME VALUE|-", min: 2, max: 2, scope: scopeAgent, json: true,
+	name: "queue put", args: "NAME [VALUE|-]", min: 1, max: 2, scope: scopeAgent, json: true,
 	summary: "add a job to a queue and print its ID",
 	details: "The job stays until a worker has done it. With - the value comes from standard input, byte for byte.\n" +
-		"With --outbox it prints the word outbox instead of an ID if the job is not committed yet.",
+		"With --outbox it prints the word outbox instead of an ID if the job is not committed yet.\n" + linesHelp,
 	example: "edgeraft queue put water '{\"bed\": 3}'\nedgeraft queue put --attempts 100 upload - < reading.json\n" +
-		"edgeraft queue put --after 2h --within 10m water 'bed 3'\nedgeraft queue put --outbox readings 21.5",
+		"edgeraft queue put --after 2h --within 10m water 'bed 3'\nedgeraft queue put --outbox readings 21.5\n" +
+		"sensor | edgeraft queue put --lines --outbox readings",
 	define: func(fs *flag.FlagSet) action {
 		options := jobFlags(fs)
 		outbox := fs.Bool("outbox", false, "without a quorum, keep the job on this device and forward it later")
 		key := keyFlags(fs)
+		byLine := linesFlag(fs, "job")
 		return func(ctx context.Context, inv *invocation) error {
 			opts, err := options()
-			if err != nil {
+			switch {
+			case err != nil:
 				return err
+			case *byLine:
+				return inv.putLines(ctx, key, opts, *outbox)
+			case len(inv.args) < 2:
+				return usageError{"an argument is missing: edgeraft queue put NAME VALUE|-"}
 			}
 			value, err := inv.argOrInput(1)
 			if err != nil {
@@ -83,6 +90,28 @@ func (inv *invocation) putViaOutbox(ctx context.Context, key *keyed, value []byt
 		}
 		inv.say(api.JobOutbox)
 		inv.note("the job is not committed yet; this device keeps it, and forwards it when it can")
+	})
+}
+
+func (inv *invocation) putLines(ctx context.Context, key *keyed, opts client.JobOptions, viaOutbox bool) error {
+	name := inv.args[0]
+	if err := queue.CheckName(name); err != nil {
+		return usageError{err.Error()}
+	}
+	stored := "committed"
+	if viaOutbox {
+		stored = "committed or in the outbox"
+	}
+	return inv.sendLines(ctx, inv.args[1:], key, stored, func(ctx context.Context, agent *client.Client, values [][]byte, read time.Time) error {
+		opts.Since = read
+		if viaOutbox {
+			_, err := agent.PutJobsViaOutbox(ctx, name, values, opts)
+			return err
+		}
+		return agent.Retry(ctx, client.Key{}, func(ctx context.Context, keyed *client.Client) error {
+			_, err := keyed.PutJobs(ctx, name, values, opts)
+			return err
+		})
 	})
 }
 

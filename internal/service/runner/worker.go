@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/client/held"
 	"github.com/edgeraft/edgeraft/internal/sys/proctree"
+	"github.com/edgeraft/edgeraft/raft"
 )
 
 // allowEvery is how often a worker passes the deadline of its job on to the guard.
@@ -25,6 +25,7 @@ type Worker struct {
 	Agent   *client.Client
 	Queue   string
 	Command []string
+	Batch   int           // the command gets up to so many jobs, as lines of JSON; 0: it gets the value of one
 	TTL     time.Duration // 0: the agent's default
 	MaxTime time.Duration // of one attempt; 0: no limit
 	Finish  time.Duration // for which the present job may go on after the end of the context
@@ -39,37 +40,36 @@ func (w Worker) Run(ctx context.Context) error {
 	proctree.AdoptOrphans()
 	var unstarted error
 	opts := held.Options{TTL: w.TTL, MaxTime: w.MaxTime, Finish: w.Finish, Report: func(err error) { w.Log("%v", err) }}
-	err := held.Work(ctx, w.Agent, w.Queue, opts, func(work context.Context, job held.Job) error {
+	err := w.forEachTask(ctx, opts, func(work context.Context, t task) error {
 		if w.Finish > 0 {
-			defer context.AfterFunc(ctx, func() { w.Log("stopping after job %d, which has up to %v to finish", job.ID, w.Finish) })()
+			defer context.AfterFunc(ctx, func() { w.Log("stopping after %s, which has up to %v to finish", t.name, w.Finish) })()
 		}
-		err := w.attempt(work, job)
+		err := w.attempt(work, t)
 		if _, ok := errors.AsType[StartError](err); ok {
 			unstarted = err
 			return held.ErrCannotStart
 		}
 		if err != nil {
-			w.Log("job %d, attempt %d: %v", job.ID, job.Attempts, err)
+			w.Log("%s, attempt %d: %v", t.name, t.attempt, err)
 		}
 		return err
 	})
 	return cmp.Or(unstarted, err)
 }
 
-func (w Worker) attempt(ctx context.Context, job held.Job) error {
-	input, err := memoryFile(job.Value)
+func (w Worker) attempt(ctx context.Context, t task) error {
+	input, err := memoryFile(t.input)
 	if err != nil {
 		return StartError(err.Error())
 	}
 	defer input.Close()
-	guarded := Options{Agent: w.Agent, Name: job.Fence.Lock, Command: w.Command}
-	p, err := guarded.startWithInput(job.Fence.Token, job.Deadline(), input,
-		"EDGERAFT_QUEUE="+w.Queue, "EDGERAFT_JOB="+strconv.FormatUint(job.ID, 10), "EDGERAFT_ATTEMPT="+strconv.Itoa(job.Attempts))
+	guarded := Options{Agent: w.Agent, Name: t.fence.Lock, Command: w.Command}
+	p, err := guarded.startWithInput(t.fence.Token, t.deadline(), input, append(t.env, "EDGERAFT_QUEUE="+w.Queue)...)
 	if err != nil {
 		return StartError(err.Error())
 	}
 	defer reapGroup(p.guard.Process.Pid)
-	exit := awaitExit(ctx, p, job)
+	exit := awaitExit(ctx, p, t.deadline)
 	return w.result(exit, context.Cause(ctx))
 }
 
@@ -93,7 +93,7 @@ func (w Worker) result(exit Exit, stopped error) error {
 }
 
 // awaitExit stops the program when ctx ends.
-func awaitExit(ctx context.Context, p *program, job held.Job) Exit {
+func awaitExit(ctx context.Context, p *program, deadline func() raft.Time) Exit {
 	allow := time.NewTicker(allowEvery)
 	defer allow.Stop()
 	stop := ctx.Done()
@@ -103,7 +103,7 @@ func awaitExit(ctx context.Context, p *program, job held.Job) Exit {
 		case exit := <-p.Ended():
 			return exit
 		case <-allow.C:
-			p.Allow(job.Deadline())
+			p.Allow(deadline())
 		case <-stop:
 			stop = nil
 			kill = time.After(DefaultStopTimeout)

@@ -1,0 +1,183 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
+	"github.com/edgeraft/edgeraft/internal/sys/lines"
+)
+
+const (
+	// linesBytes is the most that one batch of lines has. It passes a slow link in time, and holds up no other program.
+	linesBytes = 32 << 10
+	// After a signal, the producer gets lastLinesTime to write its last lines, and they get lastCommitTime.
+	lastLinesTime  = time.Second
+	lastCommitTime = 5 * time.Second
+	// The pause while there is no room doubles from firstRoomPause up to lastRoomPause.
+	firstRoomPause = 100 * time.Millisecond
+	lastRoomPause  = time.Second
+)
+
+const linesHelp = "With --lines it sends each line of standard input, in order and in batches, and at the end prints how many it has\n" +
+	"sent. It removes LF or CRLF, and skips empty lines. After an error it says how many lines are committed."
+
+func linesFlag(fs *flag.FlagSet, what string) *bool {
+	return fs.Bool("lines", false, "take each line of standard input as a "+what)
+}
+
+// sendBatch makes a change once. The values have left the input at the time read.
+type sendBatch func(ctx context.Context, agent *client.Client, values [][]byte, read time.Time) error
+
+// lineSender sends one batch at a time, because two that are under way could overtake each other.
+type lineSender struct {
+	inv   *invocation
+	agent *client.Client
+	send  sendBatch
+
+	most   int   // lines in a batch
+	sent   int64 // lines that were not empty
+	done   int64 // the number of the last of those
+	unsure int64 // the number of the last line that may be committed
+}
+
+// sendLines sends standard input. values are the command's arguments in whose place that comes, and stored says what
+// becomes of a line.
+func (inv *invocation) sendLines(ctx context.Context, values []string, key *keyed, stored string, send sendBatch) error {
+	if len(values) > 0 && values[0] != "-" {
+		return usageError{fmt.Sprintf("--lines reads standard input; leave out %q", values[0])}
+	}
+	if key.key != (client.Key{}) {
+		return usageError{"--lines chooses an idempotency key for each batch; leave out --idempotency-key and --key-since"}
+	}
+	agent, err := inv.agent()
+	if err != nil {
+		return err
+	}
+	s := lineSender{inv: inv, agent: agent.WithTimeout(inv.patience), send: send, most: api.MaxBatch}
+	if err = s.run(ctx); err == nil {
+		return inv.show(map[string]int64{"lines": s.sent}, func() { inv.say("%d", s.sent) })
+	}
+	fail(inv.stderr, inv.command, err)
+	if s.unsure > s.done {
+		inv.note("the first %d lines are %s; the next %d may be, and the others are not", s.done, stored, s.unsure-s.done)
+	} else {
+		inv.note("the first %d lines are %s, and the others are not", s.done, stored)
+	}
+	return errSilentNo
+}
+
+func (s *lineSender) run(ctx context.Context) error {
+	reading, stopReading := outlast(ctx, lastLinesTime)
+	defer stopReading()
+	sending, stopSending := outlast(reading, lastCommitTime)
+	defer stopSending()
+	input := lines.NewReader(s.inv.stdin, linesBytes, maxInput)
+	for reading.Err() == nil {
+		arrived, err := awaitLines(reading, input)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("read standard input: %w", err)
+		}
+		if err := s.sendAll(sending, arrived); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("read standard input: %w", reading.Err())
+}
+
+// outlast returns a context that ends some time after ctx.
+func outlast(ctx context.Context, by time.Duration) (context.Context, context.CancelFunc) {
+	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	context.AfterFunc(ctx, func() { time.AfterFunc(by, cancel) })
+	return longer, cancel
+}
+
+// awaitLines leaves the read behind when ctx ends, because nothing interrupts a read of standard input.
+func awaitLines(ctx context.Context, input *lines.Reader) ([]lines.Line, error) {
+	var arrived []lines.Line
+	read := make(chan error, 1)
+	go func() {
+		var err error
+		arrived, err = input.Next()
+		read <- err
+	}()
+	select {
+	case err := <-read:
+		return arrived, err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// sendAll goes on with smaller batches where the agent refuses large ones.
+func (s *lineSender) sendAll(ctx context.Context, rest []lines.Line) error {
+	read := time.Now()
+	for len(rest) > 0 {
+		values := firstValues(rest, s.most)
+		last := rest[len(values)-1].Number
+		err := s.sendPatiently(ctx, values, read)
+		switch code := client.Code(err); {
+		case err == nil:
+			s.sent += int64(len(values))
+			s.done = last
+			rest = rest[len(values):]
+		case code == api.CodeTooLarge && len(values) > 1:
+			s.most = len(values) / 2
+		case code == api.CodeUpgradeNeeded && len(values) > 1:
+			s.inv.note("sending the lines one by one, because the cluster takes no batches yet: %v", err)
+			s.most = 1
+		default:
+			if mayHaveApplied(err) {
+				s.unsure = last
+			}
+			return fmt.Errorf("send line %d: %w", rest[0].Number, err)
+		}
+	}
+	return nil
+}
+
+// firstValues returns the next batch, which has at least one line.
+func firstValues(rest []lines.Line, most int) (values [][]byte) {
+	size := 0
+	for _, line := range rest[:min(len(rest), most)] {
+		size += len(line.Text)
+		if size > linesBytes && len(values) > 0 {
+			break
+		}
+		values = append(values, line.Text)
+	}
+	return values
+}
+
+// sendPatiently waits up to --timeout for room, and for an agent that restarts.
+func (s *lineSender) sendPatiently(ctx context.Context, values [][]byte, read time.Time) error {
+	ctx, cancel := context.WithTimeout(ctx, s.inv.timeout)
+	defer cancel()
+	for pause := firstRoomPause; ; pause = min(2*pause, lastRoomPause) {
+		err := s.send(ctx, s.agent, values, read)
+		isFull := client.Code(err) == api.CodeQueueFull || client.Code(err) == api.CodeOutboxFull
+		restarts := s.sent > 0 && errors.Is(err, client.ErrUnreachable)
+		deadline, _ := ctx.Deadline()
+		hasTime := time.Until(deadline) > pause+lastRoomPause // a try that is cut short has an unknown outcome
+		if !(isFull || restarts) || !hasTime || !clock.Sleep(ctx, pause) {
+			return err
+		}
+	}
+}
+
+func mayHaveApplied(err error) bool {
+	switch client.Code(err) {
+	case api.CodeOutcomeUnknown, api.CodeKeyForgotten, api.CodeInternal:
+		return true
+	}
+	return errors.Is(err, client.ErrInterrupted)
+}
