@@ -46,8 +46,13 @@ func TestProposeAtSocket(t *testing.T) {
 			t.Fatalf("%q: the watch ended with %v", c.command, err)
 		}
 	}
+	if _, err := p.socket.ProposeBatch(s.ctx, [][]byte{{'a'}, {'b'}}); client.Code(err) != api.CodeTooLarge {
+		t.Errorf("a batch, whose commands would share an index: %v", err)
+	}
+	_, err := p.socket.ProposeBatch(s.ctx, [][]byte{{'a'}})
+	s.check(err)
 	s.check(p.agent.Read(s.ctx, func() {
-		if count != 3 {
+		if count != 4 {
 			t.Errorf("Apply ran %d times", count)
 		}
 	}))

@@ -60,7 +60,7 @@ func (s *sensor) boot(card []byte) {
 	server.workers.endFirstTry()
 	s.t.Cleanup(server.closeOutbox)
 	s.socket = &socket{t: s.t, node: s.instantNode, server: server}
-	s.program = s.socket.limit(access.Grant{Name: "logger", Queues: []string{"q", "other"}})
+	s.program = s.socket.limit(access.Grant{Name: "logger", Queues: []string{"q", "other"}, Propose: true})
 	s.forwarder = forwarder{Server: server}
 }
 

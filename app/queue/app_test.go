@@ -170,7 +170,7 @@ func TestIndexFollowsFromTheKeys(t *testing.T) {
 			workers := []lock.Held{d.session(), d.session(), d.session()}
 			for step := range 200 {
 				if step == 10*int(seed) {
-					d.apply(lock.Raise(lock.LevelWorkers))
+					d.apply(lock.Raise(lock.LevelWorkers + int(seed%2)))
 				}
 				d.randomStep(rng, &workers[rng.IntN(len(workers))])
 				if restarts == 1 {
@@ -189,7 +189,11 @@ func TestIndexFollowsFromTheKeys(t *testing.T) {
 
 func (d *device) randomStep(rng *rand.Rand, worker *lock.Held) {
 	d.now += 100
-	switch rng.IntN(8) {
+	switch rng.IntN(10) {
+	case 8:
+		d.do(batchOf("a b c"))
+	case 9:
+		d.do(Command{Kind: Take, Lock: worker.Name, Token: worker.Token, Batch: 4})
 	case 0:
 		d.put(fmt.Sprint(d.index))
 	case 1:

@@ -46,7 +46,8 @@ const (
 type printer struct {
 	habit habit
 	needs raft.Time // for one job
-	paper int       // it works for so many jobs, whatever its habit
+	batch uint64
+	paper int // it works for so many jobs, whatever its habit
 	held  lock.Held
 	job   *Job
 	until raft.Time
@@ -57,7 +58,8 @@ func (d *device) step(p *printer) {
 		p.held = d.session()
 	}
 	if p.job == nil {
-		p.job = d.take(p.held)
+		d.do(Command{Kind: Take, Lock: p.held.Name, Token: p.held.Token, Batch: p.batch})
+		p.job = d.queues.Prospect("q", p.held.Token, d.now).Job
 		p.until = d.now + p.needs
 		return
 	}
@@ -65,7 +67,7 @@ func (d *device) step(p *printer) {
 	switch works := p.habit == doesGoodJobs || p.paper > 0; {
 	case d.now < p.until:
 		return
-	case works && string(p.job.Value) == "good":
+	case works && !slices.ContainsFunc(d.queues.Batch(*p.job), func(j Job) bool { return string(j.Value) == "bad" }):
 		d.end(Done, p.job)
 		p.paper--
 		p.job = nil
@@ -85,10 +87,13 @@ func TestOnlyBadJobsAreSetAside(t *testing.T) {
 	testenv.Slow(t)
 	for seed := range uint64(100) {
 		rng := rand.New(rand.NewPCG(seed, 0))
-		d := trackedDevice(t)
+		d := newestDevice(t)
 		printers := []*printer{{needs: raft.Time(rng.IntN(20_000))}}
 		for range 1 + rng.IntN(3) {
 			printers = append(printers, &printer{habit: habit(rng.IntN(4)), paper: rng.IntN(2) * rng.IntN(20)})
+		}
+		for _, p := range printers {
+			p.batch = seed % 2 * rng.Uint64N(8)
 		}
 		var bad []uint64
 		for range 20 {
