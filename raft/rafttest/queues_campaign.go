@@ -2,6 +2,7 @@ package rafttest
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
@@ -28,6 +29,7 @@ type queueWorld struct {
 	counts   QueueStats
 
 	tracked bool                 // the cluster has lock.LevelWorkers
+	batched bool                 // it also has lock.LevelBatches
 	timed   bool                 // jobs have times, and all clocks run alike
 	judged  raft.Index           // the last entry that the judge has seen
 	lives   map[raft.Index]*life // by the token of a session
@@ -35,14 +37,15 @@ type queueWorld struct {
 
 // QueueStats has the statistics of a run with a queue.
 type QueueStats struct {
-	Acked, Repeated int // acknowledged puts; those of them that were repetitions
-	Again           int // attempts after the first
-	Overtaken       int // reports on a job that had been handed out again
-	Retried         int // jobs that were set aside
-	Present         int // ephemeral keys
-	Beside          int // jobs that were taken while an older one ran
-	Scheduled       int // attempts at jobs for later
-	InTime, Late    int // attempts at jobs with a deadline that began, and that an agent refused
+	Acked, Repeated   int // acknowledged puts; those of them that were repetitions
+	Again             int // attempts after the first
+	Overtaken         int // reports on a job that had been handed out again
+	Retried           int // jobs that were set aside
+	Present           int // ephemeral keys
+	Beside            int // jobs that were taken while an older one ran
+	Scheduled         int // attempts at jobs for later
+	InTime, Late      int // attempts at jobs with a deadline that began, and that an agent refused
+	Batches, BrokenUp int // batches that were handed out; jobs of them that came again
 }
 
 func (s *QueueStats) add(o QueueStats) {
@@ -56,6 +59,8 @@ func (s *QueueStats) add(o QueueStats) {
 	s.Scheduled += o.Scheduled
 	s.InTime += o.InTime
 	s.Late += o.Late
+	s.Batches += o.Batches
+	s.BrokenUp += o.BrokenUp
 }
 
 // RunQueues runs one seed of a cluster with a queue (package app/queue). In the first phase there are random faults,
@@ -68,7 +73,7 @@ func RunQueues(seed uint64, trace int) (QueueStats, *Violation) {
 	w := &queueWorld{lockWorld: newLockWorld(seed, trace, p), lives: map[raft.Index]*life{}}
 	if w.rng.Chance(800) {
 		w.timed = w.rng.Chance(600)
-		w.raise()
+		w.raise(lock.LevelWorkers + w.rng.Intn(2))
 	}
 	for _, n := range w.Nodes {
 		n.SetClock(1000)
@@ -108,15 +113,16 @@ func (w *lockWorld) stackQueues(keys *kv.Store) (*lock.App, *queue.App) {
 	return locks, queues
 }
 
-// raise brings the cluster to lock.LevelWorkers at some early time, when it may have jobs already.
-func (w *queueWorld) raise() {
+// raise brings the cluster to a level at some early time, when it may have jobs already.
+func (w *queueWorld) raise(level int) {
 	w.After(1+w.rng.Intn(50), func() {
-		w.submit(w.Nodes[w.rng.Intn(len(w.Nodes))], w.encoded(lock.Raise(lock.LevelWorkers)), func(r *envelope.Result) {
+		w.submit(w.Nodes[w.rng.Intn(len(w.Nodes))], w.encoded(lock.Raise(level)), func(r *envelope.Result) {
 			if r == nil {
-				w.raise()
+				w.raise(level)
 				return
 			}
 			w.tracked = true
+			w.batched = level >= lock.LevelBatches
 			w.judged = r.Index
 			w.judgeEntry = w.judgeState
 		})
@@ -128,7 +134,7 @@ func (w *queueWorld) planPut() {
 		if w.ending {
 			return
 		}
-		w.put(w.newJob())
+		w.put(w.withFurther(w.newJob()))
 		w.planPut()
 	})
 }
@@ -151,8 +157,22 @@ func (w *queueWorld) newJob() *jobRecord {
 	return r
 }
 
+// withFurther sometimes adds jobs to a put, which share its options. The first such job that may be passed is bad.
+func (w *queueWorld) withFurther(first *jobRecord) []*jobRecord {
+	batch := []*jobRecord{first}
+	for w.batched && w.rng.Chance(600) {
+		next := *first
+		next.bad = !next.put.Ordered && !slices.ContainsFunc(w.jobs, func(r *jobRecord) bool { return r.bad })
+		first.put.More = append(first.put.More, fmt.Append(nil, len(w.jobs)))
+		w.jobs = append(w.jobs, &next)
+		batch = append(batch, &next)
+	}
+	return batch
+}
+
 // put repeats the call on any device, until it is acknowledged. Its times count from the first try, as in an outbox.
-func (w *queueWorld) put(job *jobRecord) {
+func (w *queueWorld) put(batch []*jobRecord) {
+	job := batch[0]
 	n := w.Nodes[w.rng.Intn(len(w.Nodes))]
 	if hasTimes := job.put.After+job.put.Within != 0; hasTimes && job.put.Stamp == nil {
 		job.put.Stamp = &stamp.Stamp{Clock: clockOf(n), Time: n.now()}
@@ -163,24 +183,37 @@ func (w *queueWorld) put(job *jobRecord) {
 	}
 	w.change(n, "put "+string(c.Value), c, func(r *queue.Result) {
 		if r == nil {
-			w.put(job)
+			w.put(batch)
 			return
 		}
 		w.counts.Acked++
-		job.acked = true
-		w.sawID(job, r.ID)
+		for i, job := range batch {
+			job.acked = true
+			w.sawID(job, r.ID+uint64(i))
+		}
 	})
 }
 
 // planRetry lets a person retry the jobs that were set aside.
 func (w *queueWorld) planRetry() {
 	w.After(20+w.rng.Intn(80), func() {
-		w.change(w.Nodes[w.rng.Intn(len(w.Nodes))], "", queue.Command{Kind: queue.Retry, State: queue.Failed}, func(r *queue.Result) {
-			if r != nil {
-				w.counts.Retried += int(r.Count)
+		w.retry(queue.Command{State: queue.Failed})
+		for _, r := range w.jobs {
+			if w.batched && r.waitsForRetryByID() && w.rng.Chance(300) {
+				r.named = true
+				w.retry(queue.Command{ID: r.id, Last: r.id})
 			}
-		})
+		}
 		w.planRetry()
+	})
+}
+
+func (w *queueWorld) retry(c queue.Command) {
+	c.Kind = queue.Retry
+	w.change(w.Nodes[w.rng.Intn(len(w.Nodes))], "", c, func(r *queue.Result) {
+		if r != nil {
+			w.counts.Retried += int(r.Count)
+		}
 	})
 }
 

@@ -16,6 +16,9 @@ type jobRecord struct {
 	begun    bool
 	failed   bool // a worker has reported a failure
 	setAside bool // so a person may have retried it
+	named    bool // a person has retried it by its ID
+	bad      bool // no attempt that has it is done
+	batched  bool // its last attempt was in a batch
 
 	id       uint64
 	acked    bool
@@ -23,6 +26,12 @@ type jobRecord struct {
 	attempts uint32
 	worked   bool // a worker has finished it, whether or not the cluster has heard that
 	doneAt   Time // when the cluster first acknowledged that; 0: not yet
+}
+
+func (r *jobRecord) hasDeadline() bool { return r.put.Within != 0 && !r.named }
+
+func (r *jobRecord) waitsForRetryByID() bool {
+	return r.setAside && r.put.Within != 0 && r.id != 0 && !r.worked
 }
 
 // life is when a worker began to open its session, and when it last called its agent.
@@ -75,7 +84,7 @@ func (w *queueWorld) begins(j *queue.Job) {
 	if w.clock.now < due {
 		w.violate("no job begins early", "%+v", r)
 	}
-	if r.put.Within == 0 || r.setAside {
+	if anyRetryLifts := !w.batched; !r.hasDeadline() || (r.setAside && anyRetryLifts) {
 		return
 	}
 	w.counts.InTime++
@@ -95,15 +104,42 @@ func (w *queueWorld) judgeState(d *lockDevice, e raft.Entry) {
 		w.isSetAside(w.recordOf(&j))
 	}
 	running, _ := d.queues.List(queueName, queue.Running, 0, -1)
-	i := slices.IndexFunc(running, func(j queue.Job) bool { return j.Receipt == e.Index })
-	if i < 0 {
+	taken := slices.DeleteFunc(running, func(j queue.Job) bool { return j.Receipt != e.Index })
+	if len(taken) == 0 {
 		return
 	}
+	w.judgeBatch(taken)
 	all, _ := d.queues.List(queueName, 0, 0, -1)
 	for _, older := range all {
-		if w.isOlder(&older, &running[i]) && !w.mayOvertake(&running[i], &older, e.Time) {
-			w.violate("no job overtakes an older one, unless its worker is alive", "%+v overtakes %+v", running[i], older)
+		for _, j := range taken {
+			if older.Receipt != e.Index && w.isOlder(&older, &j) && !w.mayOvertake(&j, &older, e.Time) {
+				w.violate("no job overtakes an older one, unless its worker is alive", "%+v overtakes %+v", j, older)
+			}
 		}
+	}
+}
+
+// judgeBatch judges the jobs of one take.
+func (w *queueWorld) judgeBatch(taken []queue.Job) {
+	isBatch := len(taken) > 1
+	if isBatch {
+		w.counts.Batches++
+	}
+	for i, j := range taken {
+		r := w.recordOf(&j)
+		if r.batched {
+			w.counts.BrokenUp++
+		}
+		mustBeAlone := r.batched || r.put.Ordered || r.hasDeadline() || r.put.Attempts == 1
+		switch {
+		case isBatch && mustBeAlone:
+			w.violate("a job comes alone after a batch, or if its options demand that", "%+v", r)
+		case r.batched && j.Failures > 0:
+			w.violate("a batch counts against no job", "%+v", j)
+		case i > 0 && w.isOlder(&j, &taken[i-1]):
+			w.violate("a batch is in order", "%+v follows %+v", j, taken[i-1])
+		}
+		r.batched = isBatch
 	}
 }
 
@@ -144,8 +180,8 @@ func (w *queueWorld) mayOvertake(j, older *queue.Job, now raft.Time) bool {
 // worksAlone judges a worker whose lease has just been renewed.
 func (w *queueWorld) worksAlone(p *queueWorker) {
 	for _, other := range w.workers {
-		if other != p && p.works() && other.works() && other.job.ID == p.job.ID {
-			w.violate("a job has one worker at a time", "job %d runs on %v and on %v", p.job.ID, p.n, other.n)
+		if other != p && p.works() && other.works() && slices.ContainsFunc(other.jobs, p.has) {
+			w.violate("a job has one worker at a time", "%+v on %v, and %+v on %v", p.jobs, p.n, other.jobs, other.n)
 		}
 	}
 }
@@ -159,10 +195,10 @@ func (w *queueWorld) keysHaveSessions(d *lockDevice) {
 	}
 }
 
-// undone returns an acknowledged job that no worker has finished, or nil.
+// undone returns an acknowledged good job that no worker has finished, or nil.
 func (w *queueWorld) undone() *jobRecord {
 	for _, r := range w.jobs {
-		if r.acked && !r.worked {
+		if r.acked && !r.worked && !r.bad {
 			return r
 		}
 	}

@@ -31,7 +31,7 @@ func TestQueues(t *testing.T) {
 	}
 	t.Logf("%d seeds: %+v", seeds, total)
 	least := min(total.Acked, total.Repeated, total.Again, total.Overtaken, total.Retried, total.Present,
-		total.Beside, total.Scheduled, total.InTime, total.Late)
+		total.Beside, total.Scheduled, total.InTime, total.Late, total.Batches, total.BrokenUp)
 	if seeds >= 40 && least < int(seeds)/10 {
 		t.Error("the runs did too little to prove anything")
 	}

@@ -1,7 +1,9 @@
 package rafttest
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
@@ -16,7 +18,7 @@ type queueWorker struct {
 
 	session  lock.Held // without a token while the worker has none
 	leaseEnd Time
-	job      *queue.Job
+	jobs     []queue.Job // the first stands for all in reports
 	begun    bool
 	verdict  queue.Kind // on the job, once the work has ended
 	calling  bool       // a change is under way
@@ -33,6 +35,21 @@ func (p *queueWorker) works() bool {
 	return p.begun && p.verdict == 0 && p.w.clock.now < p.leaseEnd
 }
 
+func (p *queueWorker) has(job queue.Job) bool {
+	return slices.ContainsFunc(p.jobs, func(own queue.Job) bool { return own.ID == job.ID })
+}
+
+func (p *queueWorker) hasBadJob() bool {
+	return slices.ContainsFunc(p.jobs, func(j queue.Job) bool { return p.w.recordOf(&j).bad })
+}
+
+// eachRecord changes what is known of each job in hand.
+func (p *queueWorker) eachRecord(change func(*jobRecord)) {
+	for _, j := range p.jobs {
+		change(p.w.recordOf(&j))
+	}
+}
+
 // mishap is true by chance, in thousandths, while there are faults.
 func (p *queueWorker) mishap(chance int) bool { return !p.w.ending && p.w.rng.Chance(chance) }
 
@@ -47,7 +64,7 @@ func (p *queueWorker) step() {
 		return
 	}
 	w.keysHaveSessions(locksOf(p.n))
-	if p.job != nil && !p.begun {
+	if p.jobs != nil && !p.begun {
 		p.begin()
 	}
 	if p.session.Token != 0 {
@@ -55,9 +72,9 @@ func (p *queueWorker) step() {
 	}
 	switch {
 	case p.calling || p.n.core == nil:
-	case p.mishap(10): // the process dies, and a new one starts
+	case p.mishap(10), p.begun && p.hasBadJob() && p.mishap(200): // the process dies, and a new one starts
 		*p = queueWorker{w: w, n: p.n}
-	case p.job != nil:
+	case p.jobs != nil:
 		p.work()
 	case p.session.Token == 0:
 		p.open()
@@ -68,6 +85,9 @@ func (p *queueWorker) step() {
 
 func (p *queueWorker) take() {
 	prospect, take := queueAgentOf(p.n).witness.Prospect(queueName, p.session, p.n.core.ClusterTime())
+	if p.w.batched {
+		take.Batch = uint64(p.w.rng.Intn(6))
+	}
 	if prospect.Ready > 0 || prospect.Unlisted {
 		p.change(take, func(queue.Result) {})
 	}
@@ -78,14 +98,16 @@ func (p *queueWorker) begin() {
 	agent := queueAgentOf(p.n)
 	switch {
 	case p.verdict != 0:
-	case p.job.Within != 0 && !agent.clocks.IsAhead(p.job.Deadline, p.n.now()):
+	case p.jobs[0].Within != 0 && !agent.clocks.IsAhead(p.jobs[0].Deadline, p.n.now()):
 		p.verdict = queue.Expire
 		p.w.counts.Late++
 	case p.mishap(50): // the process has died meanwhile
 		*p = queueWorker{w: p.w, n: p.n, calling: p.calling}
 	default:
 		p.begun = true
-		p.w.begins(p.job)
+		for _, j := range p.jobs {
+			p.w.begins(&j)
+		}
 	}
 }
 
@@ -126,10 +148,12 @@ func (p *queueWorker) renew() {
 			return
 		}
 		p.leaseEnd = max(p.leaseEnd, asked+p.n.real(w.ttl*8/10))
-		if job := locksOf(p.n).queues.Prospect(queueName, session.Token, 0).Job; job != nil && p.job == nil && asked > p.reported {
-			p.job = job
+		if job := locksOf(p.n).queues.Prospect(queueName, session.Token, 0).Job; job != nil && p.jobs == nil && asked > p.reported {
+			p.jobs = locksOf(p.n).queues.Batch(*job)
 			queueAgentOf(p.n).witness.Sends(*job)
-			w.handedOut(job, asked)
+			for _, j := range p.jobs {
+				w.handedOut(&j, asked)
+			}
 		}
 		w.worksAlone(p)
 	})
@@ -137,27 +161,28 @@ func (p *queueWorker) renew() {
 
 // work ends the attempt after a while, and reports that until it has an answer.
 func (p *queueWorker) work() {
-	record := p.w.recordOf(p.job)
 	switch {
 	case p.verdict != 0:
 	case !p.begun || p.mishap(700):
 		return
-	case p.mishap(250):
+	case p.hasBadJob(), p.mishap(250):
 		p.verdict = queue.Fail
-		record.failed = true
+		if len(p.jobs) == 1 {
+			p.eachRecord(func(r *jobRecord) { r.failed = true })
+		}
 	case p.mishap(250):
 		p.verdict = queue.Return
 	default:
 		p.verdict = queue.Done
-		record.worked = true
+		p.eachRecord(func(r *jobRecord) { r.worked = true })
 	}
-	p.change(queue.Command{Kind: p.verdict, ID: p.job.ID, Receipt: p.job.Receipt}, func(r queue.Result) {
+	p.change(queue.Command{Kind: p.verdict, ID: p.jobs[0].ID, Receipt: p.jobs[0].Receipt}, func(r queue.Result) {
 		if r.Outcome == queue.JobLost {
 			p.w.counts.Overtaken++
-		} else if p.verdict == queue.Done && record.doneAt == 0 {
-			record.doneAt = p.w.clock.now
+		} else if p.verdict == queue.Done {
+			p.eachRecord(func(r *jobRecord) { r.doneAt = cmp.Or(r.doneAt, p.w.clock.now) })
 		}
-		p.job = nil
+		p.jobs = nil
 		p.begun = false
 		p.verdict = 0
 		p.reported = p.w.clock.now
