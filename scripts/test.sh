@@ -92,7 +92,7 @@ step_integration_all() { go_test -parallel 8 ./integration "$@"; }
 
 # This step leaves out the repetitions that keep a core busy for half a minute or more.
 step_integration() {
-	step_integration_all -skip '^TestQueueThroughPowerCuts$/Mosquitto|^TestBankOnTheWeb$|^TestPython(Client|Queues)$/of_this_machine' -program-seeds 3
+	step_integration_all -skip '^TestQueueThroughPowerCuts$/Mosquitto|^TestBankOnTheWeb$|^TestPython(Client|Queues)$/of_this_machine' -program-seeds 3 -readings 30000
 }
 
 step_failover() { go_test_only "$short_failover" ./integration/systemd; }

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -26,10 +27,12 @@ type jobsJudge struct {
 }
 
 type job struct {
-	id           uint64 // 0 until a program is told
-	acknowledged bool
-	worked       bool      // a worker has done the work, and asked to finish the job
-	finished     time.Time // of the answer to that; zero without one
+	id       uint64    // 0 until a program is told
+	batch    [][]byte  // the values of its put
+	stored   bool      // a program was told so, or has got a job of the same put
+	batched  bool      // a worker has got it in a batch
+	worked   bool      // a worker has done the work, and asked to finish the job
+	finished time.Time // of the answer to that; zero without one
 }
 
 func (j *jobsJudge) newJob() (value string) {
@@ -57,18 +60,18 @@ func (j *jobsJudge) update(value string, id uint64, change func(*job)) (before j
 	return before, nil
 }
 
-// undone returns an error that names the acknowledged jobs on which no worker has worked.
+// undone returns an error that names the stored jobs on which no worker has worked.
 func (j *jobsJudge) undone() error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	var values []string
 	for value, x := range j.jobs {
-		if x.acknowledged && !x.worked {
+		if x.stored && !x.worked {
 			values = append(values, value)
 		}
 	}
 	if len(values) > 0 {
-		return fmt.Errorf("%d acknowledged jobs are not done: %v", len(values), values)
+		return fmt.Errorf("%d stored jobs are not done: %v", len(values), values)
 	}
 	return nil
 }
@@ -81,24 +84,50 @@ func (p *program) recordJob(value string, id uint64, change func(*job)) job {
 	return before
 }
 
-func (p *program) putJob() {
-	value := p.w.jobs.newJob()
+// newJobs makes one job, or a batch. All of it must be done once any of it is known to be stored.
+func (p *program) newJobs() (values [][]byte) {
+	for range oneOf(p.dice, 1, 1, 2, 12) {
+		values = append(values, []byte(p.w.jobs.newJob()))
+	}
+	for _, value := range values {
+		p.recordJob(string(value), 0, func(x *job) { x.batch = values })
+	}
+	return values
+}
+
+// stored notes the ID of the first job of a put, which is 0 in an outbox.
+func (p *program) stored(values [][]byte, first uint64) {
+	for i, value := range values {
+		p.recordJob(string(value), first+min(first, uint64(i)), func(x *job) { x.stored = true })
+	}
+}
+
+func (p *program) putJobs() {
+	values := p.newJobs()
 	var id uint64
-	err := p.call("puts "+value, func(ctx context.Context) (_ any, err error) {
-		id, err = p.client.PutJob(ctx, queueName, []byte(value), jobOptions)
+	err := p.call(fmt.Sprintf("puts %s", values), func(ctx context.Context) (_ any, err error) {
+		if len(values) == 1 {
+			id, err = p.client.PutJob(ctx, queueName, values[0], jobOptions)
+		} else {
+			id, err = p.client.PutJobs(ctx, queueName, values, jobOptions)
+		}
 		return id, err
 	})
 	if err == nil {
 		p.w.count("judged: jobs")
-		p.recordJob(value, id, func(x *job) { x.acknowledged = true })
+		p.stored(values, id)
 	}
 }
 
-func (p *program) putJobViaOutbox() {
-	value := p.w.jobs.newJob()
+func (p *program) putJobsViaOutbox() {
+	values := p.newJobs()
 	var queued api.Queued
-	err := p.call("puts "+value+" via the outbox", func(ctx context.Context) (_ any, err error) {
-		queued, err = p.client.PutJobViaOutbox(ctx, queueName, []byte(value), jobOptions)
+	err := p.call(fmt.Sprintf("puts %s via the outbox", values), func(ctx context.Context) (_ any, err error) {
+		if len(values) == 1 {
+			queued, err = p.client.PutJobViaOutbox(ctx, queueName, values[0], jobOptions)
+		} else {
+			queued, err = p.client.PutJobsViaOutbox(ctx, queueName, values, jobOptions)
+		}
 		return queued, err
 	})
 	if err != nil {
@@ -107,7 +136,7 @@ func (p *program) putJobViaOutbox() {
 	if queued.Outbox {
 		p.w.count("judged: jobs in an outbox")
 	}
-	p.recordJob(value, queued.ID, func(x *job) { x.acknowledged = true })
+	p.stored(values, queued.ID)
 }
 
 // work does jobs for the time of one session.
@@ -119,39 +148,82 @@ func (p *program) work() {
 	defer p.release(session)
 	for p.renew(session) == nil && p.pause(time.Millisecond) {
 		for range 10 {
-			if !p.doJob(session) {
+			if !p.doJobs(session) {
 				return
 			}
 		}
 	}
 }
 
-// doJob reports whether the worker goes on.
-func (p *program) doJob(session api.Lock) bool {
-	asked := time.Now()
-	var taken *api.Job
-	err := p.call("takes a job", func(ctx context.Context) (_ any, err error) {
-		taken, err = p.client.TakeJob(ctx, queueName, session.Name, session.Token, time.Second/2)
-		if taken == nil {
-			return "none", err
+// take returns one job, or a batch.
+func (p *program) take(session api.Lock) (taken []api.Job, err error) {
+	err = p.call("takes jobs", func(ctx context.Context) (_ any, err error) {
+		if p.place%3 == 0 {
+			var one *api.Job
+			if one, err = p.client.TakeJob(ctx, queueName, session.Name, session.Token, time.Second/2); one != nil {
+				taken = []api.Job{*one}
+			}
+		} else {
+			taken, err = p.client.TakeJobs(ctx, queueName, session.Name, session.Token, 20, time.Second/2)
 		}
-		return fmt.Sprint(taken.ID, " ", *taken.Value), err
+		var shown []string
+		for _, j := range taken {
+			shown = append(shown, fmt.Sprint(j.ID, "=", *j.Value))
+		}
+		return shown, err
 	})
-	if err != nil || taken == nil {
+	return taken, err
+}
+
+// judgeTaken judges the jobs for which a worker has asked at a time.
+func (p *program) judgeTaken(taken []api.Job, asked time.Time) {
+	isBatch := len(taken) > 1
+	for i, j := range taken {
+		before := p.recordJob(*j.Value, j.ID, func(x *job) { x.batched = x.batched || isBatch })
+		p.stored(before.batch, 0)
+		switch {
+		case !before.finished.IsZero() && before.finished.Before(asked):
+			p.w.violate("%s was done, and is handed out again on %s", *j.Value, p.name)
+		case i > 0 && j.ID <= taken[i-1].ID, isBatch && j.Attempts > 1:
+			p.w.violate("%s is out of order in its batch, or should have come alone", *j.Value)
+		case before.batched && j.Attempts == 2 && j.Error != "":
+			p.w.violate("%s is blamed for its batch: %s", *j.Value, j.Error)
+		case before.batched && j.Attempts == 2:
+			p.w.count("judged: jobs of broken batches")
+		}
+	}
+}
+
+// isBad reports whether a job makes its batch fail, and then fails once alone.
+func isBad(j api.Job) bool { return j.ID%50 == 0 && j.Attempts <= 2 }
+
+// doJobs reports whether the worker goes on.
+func (p *program) doJobs(session api.Lock) bool {
+	asked := time.Now()
+	taken, err := p.take(session)
+	if err != nil || len(taken) == 0 {
 		return err == nil
 	}
-	value := *taken.Value
-	if finished := p.recordJob(value, taken.ID, func(*job) {}).finished; !finished.IsZero() && finished.Before(asked) {
-		p.w.violate("%s was done, and is handed out again on %s", value, p.name)
+	p.judgeTaken(taken, asked)
+	report := func(what string, send func(context.Context, api.Job) error) bool {
+		return p.call(what+" "+*taken[0].Value, func(ctx context.Context) (any, error) { return "done", send(ctx, taken[0]) }) == nil
 	}
-	if p.call("begins "+value, func(ctx context.Context) (any, error) { return "done", p.client.BeginJob(ctx, *taken) }) != nil {
+	recordAll := func(change func(*job)) {
+		for _, j := range taken {
+			p.recordJob(*j.Value, j.ID, change)
+		}
+	}
+	if dies := p.dice.below(40) == 0; !report("begins", p.client.BeginJob) || dies {
 		return false
 	}
-	p.recordJob(value, taken.ID, func(x *job) { x.worked = true })
-	if p.call("finishes "+value, func(ctx context.Context) (any, error) { return "done", p.client.FinishJob(ctx, *taken) }) != nil {
+	if slices.ContainsFunc(taken, isBad) {
+		return report("fails", func(ctx context.Context, j api.Job) error { return p.client.FailJob(ctx, j, "bad") })
+	}
+	recordAll(func(x *job) { x.worked = true })
+	if !report("finishes", p.client.FinishJob) {
 		return false
 	}
-	p.recordJob(value, taken.ID, func(x *job) { x.finished = time.Now() })
+	recordAll(func(x *job) { x.finished = time.Now() })
 	return true
 }
 

@@ -37,8 +37,10 @@ var programs = []struct {
 	{(*program).transfer, 400 * time.Millisecond},
 	{(*program).upload, 2 * time.Second},
 	{(*program).holdLock, time.Second},
-	{(*program).putJob, time.Second},
-	{(*program).putJobViaOutbox, time.Second},
+	{(*program).proposeBatch, 2 * time.Second},
+	{(*program).followCommands, time.Second},
+	{(*program).putJobs, 2 * time.Second},
+	{(*program).putJobsViaOutbox, 2 * time.Second},
 	{(*program).work, 200 * time.Millisecond},
 }
 

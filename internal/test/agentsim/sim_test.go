@@ -30,6 +30,7 @@ const (
 var expected = []string{
 	"faults: a card lost flushed writes", "judged: a status of fine", "judged: events of watches", "judged: jobs",
 	"judged: jobs in an outbox", "judged: lone boots", "judged: lost logs", "judged: renewals of locks", "judged: transfers",
+	"judged: commands of watches", "judged: jobs of broken batches",
 	"judged: writes through a gap", "members: added", "members: demoted", "members: removed", "members: renamed",
 }
 
@@ -67,6 +68,9 @@ func runSeed(t *testing.T, seed uint64) counts {
 		w.play()
 	})
 	if err := w.keys.Check(); err != nil { // its timeout needs the real clock
+		w.violations = append(w.violations, err.Error())
+	}
+	if err := w.commands.check(); err != nil {
 		w.violations = append(w.violations, err.Error())
 	}
 	if w.failed() || *showAll {

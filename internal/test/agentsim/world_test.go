@@ -54,6 +54,7 @@ type world struct {
 	keys     keysJudge
 	locks    locksJudge
 	jobs     jobsJudge
+	commands commandsJudge
 }
 
 func newWorld(seed uint64, dir string) *world {
@@ -64,6 +65,7 @@ func newWorld(seed uint64, dir string) *world {
 	w.network = newNetwork(newDice(seed, 1), w.delay)
 	w.operator = operator{w: w, dice: newDice(seed, 2)}
 	w.jobs.jobs = map[string]*job{}
+	w.commands = commandsJudge{batches: map[string][]string{}, indexes: map[string]uint64{}}
 	for place := range w.devices {
 		w.all = append(w.all, w.newDevice(place))
 	}
