@@ -6,7 +6,7 @@
         print(change.key, change.value)
 
 A call is repeated until its outcome is known, for `timeout` seconds at most. A repeated change takes effect once.
-`connect_async` has the same calls for asyncio.
+A duration is a number of seconds or a timedelta. `connect_async` has the same calls for asyncio.
 """
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from typing import Any, Callable, Dict, Iterable, Iterator, List, Mapping, Optio
 
 from ._calls import AsyncEdgeraft
 from ._commands import command, time_ms, upgrade
+from ._duration import Duration
 from ._http import Blocking, iterate, run
 from ._item import Error, Index, Item, NotFound, StateError, Value
 from ._job import AsyncJob, Job, JobInfo
@@ -37,12 +38,12 @@ _Object = TypeVar("_Object")
 SYSTEM_SOCKET = "/run/edgeraft/edgeraft.sock"
 
 
-def connect(path: str = "", timeout: float | None = 30) -> Edgeraft:
+def connect(path: str = "", timeout: Duration | None = 30) -> Edgeraft:
     """Returns a client of this device's agent, or of the one with this socket."""
     return Edgeraft(AsyncEdgeraft(Blocking(), path or _default_socket(), timeout))
 
 
-def connect_async(path: str = "", timeout: float | None = 30) -> AsyncEdgeraft:
+def connect_async(path: str = "", timeout: Duration | None = 30) -> AsyncEdgeraft:
     """Returns a client for asyncio."""
     from ._asyncio import Asyncio
 
@@ -84,7 +85,7 @@ class Edgeraft:
         """Yields all keys that begin with the prefix, as they were at one moment."""
         return iterate(self._calls.list(prefix, stale=stale))
 
-    def put(self, key: str, value: Value, *, ttl: Optional[float] = None, if_index: Optional[int] = None,
+    def put(self, key: str, value: Value, *, ttl: Optional[Duration] = None, if_index: Optional[int] = None,
             lock: Optional[Fence] = None, ephemeral: bool = False, idempotency_key: str = "") -> int:
         """Sets a key and returns the index of the change. The key expires after `ttl` seconds. With `if_index`
         the key must have last changed there (0: be absent). Otherwise the error has the code compare_failed.
@@ -95,7 +96,7 @@ class Edgeraft:
         """Removes a key and returns the index of the change. Raises NotFound."""
         return run(self._calls.delete(key, if_index=if_index, lock=lock, idempotency_key=idempotency_key))
 
-    def modify(self, key: str, change: Callable[[Optional[str]], Value], *, ttl: Optional[float] = None,
+    def modify(self, key: str, change: Callable[[Optional[str]], Value], *, ttl: Optional[Duration] = None,
                lock: Optional[Fence] = None) -> str:
         """Sets a key to change(present value, None if absent) and returns the new value. If another program
         changes the key meanwhile, it begins anew with the newer value. Without `ttl`, the key keeps its expiry."""
@@ -140,17 +141,17 @@ class Edgeraft:
         run(replica.start())
         return cast(_Object, Proxy(replica, target, run, stale))
 
-    def lock(self, name: str, *, ttl: Optional[float] = None, wait: Optional[float] = None) -> Lock:
+    def lock(self, name: str, *, ttl: Optional[Duration] = None, wait: Optional[Duration] = None) -> Lock:
         """Returns a lock for `with`, which waits until no other program has it, or `wait` seconds."""
         return Lock(self._agent, name, ttl, wait)
 
-    def present(self, key: str, value: Value, *, ttl: Optional[float] = None, wait: bool = True) -> Presence:
+    def present(self, key: str, value: Value, *, ttl: Optional[Duration] = None, wait: bool = True) -> Presence:
         """Keeps a key during a `with` block, without further writes. It expires about `ttl` seconds after the program dies.
         With `wait=False` the block begins at once, also without a leader, and the key appears as soon as it can."""
         return Presence(self._calls.present(key, value, ttl=ttl, wait=wait))
 
-    def queue(self, name: str, *, ttl: Optional[float] = None, max_time: Optional[float] = None,
-              kill_after: Optional[float] = None) -> Queue:
+    def queue(self, name: str, *, ttl: Optional[Duration] = None, max_time: Optional[Duration] = None,
+              kill_after: Optional[Duration] = None) -> Queue:
         """Returns a queue. The job of a worker that dies goes back to it after about `ttl` seconds. After `max_time`
         seconds a job's `lost` is set, and it fails. If its block still runs `kill_after` seconds later, the program ends."""
         return Queue(self._calls.queue(name, ttl=ttl, max_time=max_time, kill_after=kill_after))

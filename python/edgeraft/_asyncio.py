@@ -8,6 +8,7 @@ import threading
 from collections.abc import Awaitable, Coroutine
 from typing import Any, Callable, TypeVar
 
+from ._duration import Duration, to_seconds
 from ._http import READ_BYTES, left
 from ._lease import Lease, clock
 
@@ -29,8 +30,8 @@ class Lost(asyncio.Event):
 
     __bool__ = is_set  # or `if job.lost` would always be true
 
-    async def wait(self, timeout: float | None = None) -> bool:  # type: ignore[override]
-        deadline = None if timeout is None else clock() + timeout
+    async def wait(self, timeout: Duration | None = None) -> bool:  # type: ignore[override]
+        deadline = None if timeout is None else clock() + to_seconds(timeout, "timeout")
         while not self.is_set() and (pause := self._lease.next_look(deadline)) is not None:
             with contextlib.suppress(OSError):
                 await _in_time(super().wait(), clock() + pause)

@@ -7,6 +7,7 @@ from typing import Any, AsyncIterator, Callable, Dict, Iterable, List, Mapping, 
 from . import _txn
 from ._agent import Agent, consistency, milliseconds, route
 from ._attempt import Limits
+from ._duration import Duration, to_seconds
 from ._item import Error, Index, Item, NotFound, Value, aged, to_bytes, to_index, to_item, to_text
 from ._lease import clock
 from ._listener import GapHook, Hook, Listener
@@ -22,8 +23,8 @@ from ._watch import AsyncWatch, Stream, read_commands, read_keys
 class AsyncEdgeraft:
     """The calls of `Edgeraft`, for asyncio."""
 
-    def __init__(self, io: Any, path: str, timeout: float | None) -> None:
-        self._agent = Agent(io, path, timeout)
+    def __init__(self, io: Any, path: str, timeout: Duration | None) -> None:
+        self._agent = Agent(io, path, to_seconds(timeout, "timeout"))
 
     async def get(self, key: str, default: Any = None, *, stale: bool = False) -> Any:
         try:
@@ -54,9 +55,9 @@ class AsyncEdgeraft:
         for item in items:
             yield aged(item, headers)
 
-    async def put(self, key: str, value: Value, *, ttl: Optional[float] = None, if_index: Optional[int] = None,
+    async def put(self, key: str, value: Value, *, ttl: Optional[Duration] = None, if_index: Optional[int] = None,
                   lock: Optional[Fence] = None, ephemeral: bool = False, idempotency_key: str = "") -> int:
-        query = {"ttl": milliseconds(ttl), "if_index": if_index, **fenced(lock, ephemeral)}
+        query = {"ttl": milliseconds(to_seconds(ttl, "ttl")), "if_index": if_index, **fenced(lock, ephemeral)}
         return int((await self._agent.change("PUT", route("kv", key), query, to_bytes(value), idempotency_key))["index"])
 
     async def delete(self, key: str, *, if_index: Optional[int] = None, lock: Optional[Fence] = None, idempotency_key: str = "") -> int:
@@ -69,7 +70,7 @@ class AsyncEdgeraft:
         body = _txn.encode(compare or {}, then, otherwise)
         return bool((await self._agent.change("POST", "/v1/txn", fenced(lock, ephemeral), body, idempotency_key))["succeeded"])
 
-    async def modify(self, key: str, change: Callable[[Optional[str]], Value], *, ttl: Optional[float] = None,
+    async def modify(self, key: str, change: Callable[[Optional[str]], Value], *, ttl: Optional[Duration] = None,
                      lock: Optional[Fence] = None) -> str:
         while True:
             try:
@@ -107,15 +108,16 @@ class AsyncEdgeraft:
                   stale: bool = False, types: Iterable[type] = ()) -> Starting:
         return Starting(Replica(self._agent, name, target, Listener(name, on_command, on_gap), stale, types), target)
 
-    def lock(self, name: str, *, ttl: Optional[float] = None, wait: Optional[float] = None) -> AsyncLock:
+    def lock(self, name: str, *, ttl: Optional[Duration] = None, wait: Optional[Duration] = None) -> AsyncLock:
         return AsyncLock(self._agent, name, ttl, wait)
 
-    def present(self, key: str, value: Value, *, ttl: Optional[float] = None, wait: bool = True) -> AsyncPresence:
-        return AsyncPresence(self._agent, key, value, ttl, wait)
+    def present(self, key: str, value: Value, *, ttl: Optional[Duration] = None, wait: bool = True) -> AsyncPresence:
+        return AsyncPresence(self._agent, key, value, to_seconds(ttl, "ttl"), wait)
 
-    def queue(self, name: str, *, ttl: Optional[float] = None, max_time: Optional[float] = None,
-              kill_after: Optional[float] = None) -> AsyncQueue:
-        return AsyncQueue(self._agent, name, ttl, Limits(max_time, kill_after))
+    def queue(self, name: str, *, ttl: Optional[Duration] = None, max_time: Optional[Duration] = None,
+              kill_after: Optional[Duration] = None) -> AsyncQueue:
+        limits = Limits(to_seconds(max_time, "max_time"), to_seconds(kill_after, "kill_after"))
+        return AsyncQueue(self._agent, name, to_seconds(ttl, "ttl"), limits)
 
     async def queues(self, *, stale: bool = False, idle: bool = False) -> List[QueueInfo]:
         return await list_queues(self._agent, stale, idle)

@@ -5,6 +5,8 @@ import mmap
 import threading
 import time
 
+from ._duration import Duration, to_seconds
+
 TICK = 0.1  # seconds; 32 bits of them last 13 years, and a small processor writes those at once
 LONGEST_WAIT = 1.0  # seconds between two looks at the clock, so that a device notices that it was suspended
 
@@ -77,8 +79,8 @@ class Lost(threading.Event):
 
     __bool__ = is_set  # or `if job.lost` would always be true
 
-    def wait(self, timeout: float | None = None) -> bool:
-        deadline = None if timeout is None else clock() + timeout
+    def wait(self, timeout: Duration | None = None) -> bool:
+        deadline = None if timeout is None else clock() + to_seconds(timeout, "timeout")
         while (pause := self._lease.next_look(deadline)) is not None:
             if super().wait(pause):
                 break

@@ -8,6 +8,7 @@ import threading
 from typing import Any, Callable, Union
 
 from ._agent import AGENT_TIMEOUT, Agent, Query, milliseconds, route
+from ._duration import Duration, to_seconds
 from ._http import FIRST_PAUSE, Blocking, run
 from ._item import Error
 from ._lease import LONGEST_WAIT, Lease, clock
@@ -166,10 +167,10 @@ class AsyncLock:
 
     lost: Any
 
-    def __init__(self, calls: Agent, name: str, ttl: float | None, wait: float | None) -> None:
+    def __init__(self, calls: Agent, name: str, ttl: Duration | None, wait: Duration | None) -> None:
         self._agent = calls
-        self._ttl = ttl
-        self._wait = wait
+        self._ttl = to_seconds(ttl, "ttl")
+        self._wait = to_seconds(wait, "wait")
         self._turns: dict[object, Turns] = {}  # a forked child inherits no turn, and event loops cannot share one
         self.name = name
         self.token = 0
@@ -209,7 +210,7 @@ class Lock:
 
     lost: threading.Event
 
-    def __init__(self, calls: Agent, name: str, ttl: float | None, wait: float | None) -> None:
+    def __init__(self, calls: Agent, name: str, ttl: Duration | None, wait: Duration | None) -> None:
         self._lock = AsyncLock(calls, name, ttl, wait)
         self.name = name
         self.token = 0

@@ -7,8 +7,9 @@ from collections.abc import AsyncIterator, Iterator
 from functools import partial
 from typing import Any, Literal, NamedTuple, overload
 
-from ._agent import Agent, consistency, milliseconds, route
+from ._agent import Agent, Query, consistency, milliseconds, route
 from ._attempt import NO_LIMITS, Limits
+from ._duration import Duration, to_seconds
 from ._http import iterate, run
 from ._item import Value
 from ._job import JobInfo, encode
@@ -61,6 +62,17 @@ def _to_info(queue: dict[str, Any]) -> QueueInfo:
     return info
 
 
+def _options(attempts: int | None, after: Duration | None, within: Duration | None, ordered: bool) -> Query:
+    """Returns the parameters of a put."""
+    return {
+        "attempts": attempts,
+        "after": milliseconds(to_seconds(after, "after") or None),
+        "within": milliseconds(to_seconds(within, "within")),
+        "uptime": milliseconds(clock()) if within else None,
+        "ordered": "true" if ordered else None,
+    }
+
+
 class AsyncQueue:
     """`Queue` for asyncio."""
 
@@ -78,18 +90,17 @@ class AsyncQueue:
         return AsyncWorker(self._agent, self.name, self._ttl, self._limits)
 
     @overload
-    async def put(self, value: Value, *, attempts: int | None = None, after: float | None = None, within: float | None = None,
+    async def put(self, value: Value, *, attempts: int | None = None, after: Duration | None = None, within: Duration | None = None,
                   ordered: bool = False, outbox: Literal[False] = False, idempotency_key: str = "") -> int: ...
 
     @overload
-    async def put(self, value: Value, *, attempts: int | None = None, after: float | None = None, within: float | None = None,
+    async def put(self, value: Value, *, attempts: int | None = None, after: Duration | None = None, within: Duration | None = None,
                   ordered: bool = False, outbox: Literal[True], idempotency_key: str = "") -> Queued: ...
 
-    async def put(self, value: Value, *, attempts: int | None = None, after: float | None = None, within: float | None = None,
+    async def put(self, value: Value, *, attempts: int | None = None, after: Duration | None = None, within: Duration | None = None,
                   ordered: bool = False, outbox: bool = False, idempotency_key: str = "") -> int | Queued:
         path = route("queues", self.name, "put")
-        query = {"attempts": attempts, "after": milliseconds(after or None), "within": milliseconds(within), "ordered": "true" if ordered else None,
-                 "uptime": milliseconds(clock()) if within else None}
+        query = _options(attempts, after, within, ordered)
         if not outbox:
             return int((await self._agent.change("POST", path, query, encode(value), idempotency_key))["id"])
         answer = await self._agent.keyed("POST", path, {**query, "outbox": "true"}, encode(value), idempotency_key or os.urandom(16).hex())
@@ -138,14 +149,14 @@ class Queue:
         return Worker(self._calls._agent, self.name, self._calls._ttl, self._calls._limits)
 
     @overload
-    def put(self, value: Value, *, attempts: int | None = None, after: float | None = None, within: float | None = None,
+    def put(self, value: Value, *, attempts: int | None = None, after: Duration | None = None, within: Duration | None = None,
             ordered: bool = False, outbox: Literal[False] = False, idempotency_key: str = "") -> int: ...
 
     @overload
-    def put(self, value: Value, *, attempts: int | None = None, after: float | None = None, within: float | None = None,
+    def put(self, value: Value, *, attempts: int | None = None, after: Duration | None = None, within: Duration | None = None,
             ordered: bool = False, outbox: Literal[True], idempotency_key: str = "") -> Queued: ...
 
-    def put(self, value: Value, *, attempts: int | None = None, after: float | None = None, within: float | None = None,
+    def put(self, value: Value, *, attempts: int | None = None, after: Duration | None = None, within: Duration | None = None,
             ordered: bool = False, outbox: bool = False, idempotency_key: str = "") -> int | Queued:
         """Adds a job and returns its ID. The job is set aside after it has failed `attempts` times. It begins no earlier
         than `after` seconds from now, and is set aside unless it begins `within` seconds from then. Later jobs wait

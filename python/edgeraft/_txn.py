@@ -6,6 +6,8 @@ from base64 import b64encode
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple, Union
 
+from ._agent import milliseconds
+from ._duration import Duration, to_seconds
 from ._item import Value, to_bytes
 
 
@@ -14,7 +16,7 @@ class Put(NamedTuple):
 
     key: str
     value: Value
-    ttl: float | None = None
+    ttl: Duration | None = None
 
 
 class Delete(NamedTuple):
@@ -39,5 +41,5 @@ def _step(step: Step) -> dict[str, Any]:
         return {"op": "delete", "key": step.key}
     if not isinstance(step, Put):
         raise TypeError(f"a step is an edgeraft.Put or an edgeraft.Delete, not {step!r}")
-    put = {"op": "put", "key": step.key, "value_base64": b64encode(to_bytes(step.value)).decode()}
-    return put if step.ttl is None else {**put, "ttl": f"{step.ttl * 1000:.0f}ms"}
+    put: dict[str, Any] = {"op": "put", "key": step.key, "value_base64": b64encode(to_bytes(step.value)).decode()}
+    return put if step.ttl is None else {**put, "ttl": milliseconds(to_seconds(step.ttl, "ttl"))}

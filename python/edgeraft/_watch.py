@@ -7,6 +7,7 @@ from collections.abc import AsyncGenerator, Awaitable
 from typing import Any, Callable, cast
 
 from ._agent import Agent, consistency
+from ._duration import Duration, to_seconds
 from ._http import FIRST_PAUSE, LAST_PAUSE, Answer, run, when_dropped
 from ._item import Error, Item, aged
 from ._lease import clock
@@ -184,10 +185,10 @@ class _Watching:
         self._reader = reader
         self._closer: object = None
 
-    async def _next_aside(self, timeout: float | None) -> Item | None:
+    async def _next_aside(self, timeout: Duration | None) -> Item | None:
         if self._closer is None:  # the task keeps the reader alive, but not this object
             self._closer = when_dropped(self, self._reader.io.deferred(self._reader.close))
-        return await self._reader.next(timeout, aside=True)
+        return await self._reader.next(to_seconds(timeout, "timeout"), aside=True)
 
     def close(self) -> None:
         """Ends the watch, and with it a loop over it in another thread or task."""
@@ -206,7 +207,7 @@ class Watch(_Watching):
         except StopAsyncIteration:
             raise StopIteration from None
 
-    def get(self, timeout: float) -> Item | None:
+    def get(self, timeout: Duration) -> Item | None:
         """Returns the next item, or None if there is none within `timeout` seconds."""
         try:
             return run(self._next_aside(timeout))
@@ -229,7 +230,7 @@ class AsyncWatch(_Watching):
     async def __anext__(self) -> Item:
         return cast(Item, await self._next_aside(None))
 
-    async def get(self, timeout: float) -> Item | None:
+    async def get(self, timeout: Duration) -> Item | None:
         try:
             return await self._next_aside(timeout)
         except StopAsyncIteration:

@@ -8,6 +8,7 @@ from typing import Generic, TypeVar
 from ._agent import Agent
 from ._attempt import NO_LIMITS, Limits, Wait
 from ._consumer import Consumer
+from ._duration import Duration, to_seconds
 from ._http import run, when_dropped
 from ._item import Error
 from ._job import AsyncJob, Job, TakenJob
@@ -27,16 +28,17 @@ class _Working(Generic[J]):
         self._last: J | None = None
         when_dropped(self, self._consumer.close)
 
-    def close(self, *, finish: float | None = None) -> None:
+    def close(self, *, finish: Duration | None = None) -> None:
         """Ends the loop, also from another thread or a signal handler. A job in hand can still be finished.
         After `finish` seconds, its `lost` is set."""
-        if finish is not None:
-            self._consumer.background.post(partial(self._consumer.stop_after, finish))
-        self._consumer.close(self._agent.timeout + (finish or 0))
+        seconds = to_seconds(finish, "finish")
+        if seconds is not None:
+            self._consumer.background.post(partial(self._consumer.stop_after, seconds))
+        self._consumer.close(self._agent.timeout + (seconds or 0))
         self._last = None
 
-    async def _get(self, timeout: float) -> J | None:
-        job = await self._next(timeout)
+    async def _get(self, timeout: Duration) -> J | None:
+        job = await self._next(to_seconds(timeout, "timeout"))
         if job is None and self._consumer.closed:
             raise Error("closed", "this worker has ended")
         return job
@@ -97,7 +99,7 @@ class Worker(_Working[Job]):
             raise StopIteration
         return job
 
-    def get(self, timeout: float) -> Job | None:
+    def get(self, timeout: Duration) -> Job | None:
         """Returns the next job, or None if there is none within `timeout` seconds."""
         return run(self._get(timeout))
 
@@ -122,7 +124,7 @@ class AsyncWorker(_Working[AsyncJob]):
             raise StopAsyncIteration
         return job
 
-    async def get(self, timeout: float) -> AsyncJob | None:
+    async def get(self, timeout: Duration) -> AsyncJob | None:
         return await self._get(timeout)
 
     async def aclose(self) -> None:

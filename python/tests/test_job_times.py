@@ -1,5 +1,6 @@
 """The times of jobs and the limits of their attempts, against a real agent."""
 import asyncio
+from datetime import timedelta
 from unittest import mock
 
 import edgeraft
@@ -9,7 +10,7 @@ from own_agent import FOREVER, PATIENCE, OwnAgentTest
 
 class TestJobTimes(OwnAgentTest):
     def test_a_job_for_later(self):
-        self.queue.put("x", after=3600, within=600, ordered=True)
+        self.queue.put("x", after=timedelta(hours=1), within=600, ordered=True)
         [job] = self.queue.jobs("scheduled")
         self.assertEqual((job.ordered, job.within, job.running_for), (True, 600, None))
         self.assertAlmostEqual(job.due_in, 3600, delta=PATIENCE)
@@ -18,6 +19,31 @@ class TestJobTimes(OwnAgentTest):
         self.assertIsNone(self.queue.worker().get(0))
         for mistake in {"within": 0}, {"after": -1}:
             self.assertRaisesRegex(edgeraft.Error, "bad_request", self.queue.put, "x", **mistake)
+        self.check_durations()
+
+    def check_durations(self):
+        er = self.er
+        calls = [
+            ("timeout", lambda time: edgeraft.connect(self.agent.path, time).status()),
+            ("ttl", lambda time: er.put("key", 1, ttl=time)),
+            ("ttl", lambda time: er.transaction(edgeraft.Put("key", 1, time))),
+            ("ttl", lambda time: er.lock("lock", ttl=time)),
+            ("wait", lambda time: er.lock("lock", wait=time)),
+            ("ttl", lambda time: er.present("key", 1, ttl=time)),
+            ("ttl", lambda time: er.queue("other", ttl=time)),
+            ("max_time", lambda time: er.queue("other", max_time=time)),
+            ("kill_after", lambda time: er.queue("other", max_time=1, kill_after=time)),
+            ("after", lambda time: self.queue.put("x", after=time)),
+            ("within", lambda time: self.queue.put("x", within=time)),
+            ("timeout", lambda time: er.watch("key").get(time)),
+            ("finish", lambda time: self.queue.worker().close(finish=time)),
+        ]
+        for name, call in calls:
+            call(timedelta(seconds=FOREVER))
+            self.assertRaisesRegex(TypeError, f"^{name} is a number of seconds or a timedelta, not '5s'", call, "5s")
+        self.assertAlmostEqual(er.read("key").expires_in, FOREVER, delta=PATIENCE)
+        with self.queue.worker().get(timedelta(seconds=PATIENCE)) as job:
+            self.assertEqual((job.within, job.lost.wait(timedelta())), (FOREVER, False))
 
     def test_an_outbox_put_with_a_quorum_is_committed(self):
         self.queue.put("first")
