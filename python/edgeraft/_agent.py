@@ -19,6 +19,8 @@ TRANSIENT = {"no_leader", "stopping", "too_many_requests", "too_many_keys", "out
 # These codes are the outcome of a change, also after an earlier try with an unknown outcome.
 SETTLED = {"compare_failed", "not_found", "state_full", "conflict", "key_reused", "key_forgotten", "wrong_version",
            "checkpoint_needed", "queue_full", "outbox_full", "job_lost", "lock_lost"}
+LOOK_FIRST = ("the change may have taken effect or may yet, so look before you repeat it; "
+              "to keep trying for longer, pass a larger timeout to connect()")
 
 Query = dict[str, Any]
 
@@ -56,16 +58,28 @@ class Agent:
         return await self._change_since(method, path, query, body, await self.now())
 
     async def keyed(self, method: str, path: str, query: Query, body: bytes, key: str) -> dict[str, Any]:
-        """Makes a change once, and asks the cluster nothing before."""
+        """Makes a change once, and asks the cluster nothing before. An empty key stands for a new one."""
+        if not key:
+            return dict(json.loads((await self._call_with_new_key(method, path, query, body, {}))[1]))
         if not key.isprintable():
             raise ValueError("an idempotency key has printable characters only")
         return dict(json.loads((await self.call(method, path, query, body, {"Idempotency-Key": key}))[1]))
 
     async def _change_since(self, method: str, path: str, query: Query, body: bytes, since: int) -> dict[str, Any]:
-        headers = {"Idempotency-Key": os.urandom(16).hex(), "Edgeraft-Key-Since": str(since)}
-        answer_headers, answer = await self.call(method, path, query, body, headers)
+        answer_headers, answer = await self._call_with_new_key(method, path, query, body, {"Edgeraft-Key-Since": str(since)})
         self._seen = max(self._seen, int(answer_headers.get("edgeraft-index", 0)))
         return dict(json.loads(answer))
+
+    async def _call_with_new_key(self, method: str, path: str, query: Query, body: bytes, headers: dict[str, str]) -> tuple[dict[str, str], bytes]:
+        """The agent advises a repetition with the same key. The program does not know this key, so it gets other advice."""
+        try:
+            return await self.call(method, path, query, body, {"Idempotency-Key": os.urandom(16).hex(), **headers})
+        except Error as error:
+            if error.code == "outcome_unknown":
+                causes = [clause for clause in error.message.split("; ") if "idempotency" not in clause.lower()]
+                error.message = "; ".join([*causes, LOOK_FIRST])
+                error.args = (error.message,)
+            raise
 
     async def fetch(self, method: str, path: str, query: Query | None = None, body: bytes = b"") -> dict[str, Any]:
         """Is `call` for an answer in JSON."""

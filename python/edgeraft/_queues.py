@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import json
-import os
 from collections.abc import AsyncIterator, Iterator
 from functools import partial
 from typing import Any, Literal, NamedTuple, overload
@@ -103,7 +102,7 @@ class AsyncQueue:
         query = _options(attempts, after, within, ordered)
         if not outbox:
             return int((await self._agent.change("POST", path, query, encode(value), idempotency_key))["id"])
-        answer = await self._agent.keyed("POST", path, {**query, "outbox": "true"}, encode(value), idempotency_key or os.urandom(16).hex())
+        answer = await self._agent.keyed("POST", path, {**query, "outbox": "true"}, encode(value), idempotency_key)
         return Queued(committed=not answer.get("outbox"), id=answer.get("id"))
 
     async def jobs(self, state: str | None = None, *, stale: bool = False) -> AsyncIterator[JobInfo]:

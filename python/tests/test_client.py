@@ -11,8 +11,10 @@ from collections import deque
 from contextlib import closing
 from datetime import date
 from decimal import Decimal
+from unittest import mock
 
 import edgeraft
+from edgeraft._agent import Agent
 from edgeraft._item import to_bytes
 from edgeraft._position import Position
 
@@ -76,6 +78,20 @@ class TestValues(unittest.TestCase):
         self.assertEqual([to_bytes(v) for v in (on, Decimal("1.5"), date(2026, 1, 2), True, 1.5)], [b"on", b"1.5", b"2026-01-02", b"True", b"1.5"])
         for value in dataclasses.make_dataclass("R", ["t"])(1), deque(), object():
             self.assertRaises(TypeError, to_bytes, value)
+
+
+class TestAdvice(unittest.TestCase):
+    def test_only_a_program_with_a_key_is_told_to_repeat_it(self):
+        async def attempt(agent, method, *_):
+            if method == "GET":
+                return {"edgeraft-applied": "1"}, b""
+            raise edgeraft.Error("outcome_unknown", "no quorum; it may have taken effect or may yet: repeat it with the same Idempotency-Key")
+
+        er = edgeraft.connect(timeout=0)
+        with mock.patch.object(Agent, "attempt", attempt):
+            self.assertRaisesRegex(edgeraft.Error, "same Idempotency-Key", er.put, "key", 1, idempotency_key="mine")
+            for change in lambda: er.put("key", 1), lambda: er.queue("queue").put(1, outbox=True):
+                self.assertRaisesRegex(edgeraft.Error, r"^no quorum; the change may have taken effect.*connect\(\) \(outcome_unknown\)$", change)
 
 
 class TestAgent(unittest.TestCase):
