@@ -48,7 +48,7 @@ class _Fields(NamedTuple):
 class Item(_Fields):
     """A key with its value, a change of a key, or a command."""
 
-    position = ""  # in a stream: the index with its cluster, for `commands(since=...)`
+    position = ""  # in a stream: the place of the item with its cluster, for `commands(since=...)`
     age = 0.0  # in a stale read: the seconds since the device heard a leader
     no_leader = False  # in a stale read: the device hears none, so a newer value may exist
 

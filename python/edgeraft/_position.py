@@ -1,12 +1,25 @@
-"""The place of a watch in the log."""
+"""The place of a watch in the log.
+
+The position `7@CLUSTER` is after index 7, and `7:2@CLUSTER` is after the first two commands of the batch at index 7.
+Modules up to release 0.6 refuse the second form, because it does not begin with a plain number.
+"""
 from __future__ import annotations
 
-from typing import Any
+import re
+from typing import Any, NamedTuple
 
 from ._item import Error, Item, to_item
 
 MARKS = ("current", "progress", "no_leader")
 OLDEST = "oldest"  # for `since`: the oldest command that the agent has
+POSITION = re.compile(r"(?P<index>[0-9]+)(?::(?P<commands>[1-9][0-9]*))?(?:@(?P<cluster>.*))?")
+
+
+class Begun(NamedTuple):
+    """The batch in which a reader resumes. The agent sends all of it again."""
+
+    at: int  # its index
+    commands: int  # that the reader has had
 
 
 class Position:
@@ -14,10 +27,13 @@ class Position:
 
     def __init__(self, since: int | str | None) -> None:
         self.from_oldest = since == OLDEST  # until the reader has seen a command
-        index, _, self.cluster = str(0 if self.from_oldest else since or 0).partition("@")
-        if not index.isdigit():
+        parts = POSITION.fullmatch(str(0 if self.from_oldest else since or 0))
+        if not parts:
             raise ValueError(f"since is an index, the position of an item or {OLDEST!r}, not {since!r}")
-        self.last = int(index)  # the last index of which the reader has all events
+        index = int(parts["index"])
+        self.cluster = parts["cluster"] or ""
+        self.begun = Begun(index, int(parts["commands"])) if parts["commands"] else None
+        self.last = index - 1 if self.begun else index  # the last index of which the reader has all events
         self.resyncs = since is None  # the present keys make up for events that are gone
         self.wants_present = self.resyncs  # the present keys come next
         self.known: set[str] = set()  # the present keys that the reader has seen
@@ -61,7 +77,7 @@ class Position:
             self.known.discard("")  # of commands
         if kind in MARKS:
             items.append(Item("", "", self.last, kind))
-        return [self._placed(item) for item in items]
+        return self._unseen([self._placed(item) for item in items])
 
     def no_leader(self) -> Item:
         return self._placed(Item("", "", self.last, "no_leader"))
@@ -84,6 +100,21 @@ class Position:
             raise error
         self.wants_present = True
 
+    def _unseen(self, items: list[Item]) -> list[Item]:
+        """Gives each command of a batch its own position, and leaves out those that the reader has had."""
+        commands = [item for item in items if item.kind == "command"]
+        for count, command in enumerate(commands[:-1], 1):
+            command.position = self._inside(Begun(self.last, count))
+        if self.begun and self.begun.at == self.last and commands:
+            return commands[self.begun.commands:]
+        return items
+
     def _placed(self, item: Item) -> Item:
-        item.position = f"{self.last}@{self.cluster}"
+        if self.begun and self.last < self.begun.at:  # a mark has come before the rest of the batch
+            item.position = self._inside(self.begun)
+        else:
+            item.position = f"{self.last}@{self.cluster}"
         return item
+
+    def _inside(self, batch: Begun) -> str:
+        return f"{batch.at}:{batch.commands}@{self.cluster}"
