@@ -78,6 +78,7 @@ func TestPythonOutcomes(t *testing.T) {
 		"PYTHONPATH=../python:../python/tests",
 		envBinary + "=" + program[len(program)-1],
 		"EDGERAFT_TEST_OLDER=" + lab.ReleaseBinary(t, lab.FourthRelease),
+		"EDGERAFT_TEST_SIXTH=" + lab.ReleaseBinary(t, lab.SixthRelease),
 		"EDGERAFT_TEST_MODULES=" + lab.ReleaseModule(t, lab.FourthRelease) + " " + lab.ReleaseModule(t, lab.FifthRelease) + " " + lab.ReleaseModule(t, lab.SixthRelease),
 	}
 	tests := lab.New(t, 1).Start(1, lab.Command{Name: "Python", Env: env,

@@ -18,7 +18,7 @@ from ._commands import command, time_ms, upgrade
 from ._duration import Duration
 from ._http import Blocking, iterate, run
 from ._item import Error, Index, Item, NotFound, StateError, Value
-from ._job import AsyncJob, Job, JobInfo
+from ._job import AsyncBatch, AsyncJob, Batch, Job, JobInfo
 from ._listener import Applied, Listener
 from ._lock import AsyncLock, Fence, Lock
 from ._presence import AsyncPresence, Presence
@@ -27,11 +27,12 @@ from ._queues import AsyncQueue, Queue, Queued, QueueInfo
 from ._replica import Replica
 from ._txn import Delete, Put, Step
 from ._watch import AsyncWatch, Watch, read_commands, read_keys
-from ._worker import AsyncWorker, Worker
+from ._worker import AsyncBatchWorker, AsyncWorker, BatchWorker, Worker
 
-__all__ = ["Applied", "AsyncEdgeraft", "AsyncJob", "AsyncLock", "AsyncPresence", "AsyncQueue", "AsyncWatch", "AsyncWorker", "Delete",
-           "Edgeraft", "Error", "Index", "Item", "Job", "JobInfo", "Lock", "NotFound", "Presence", "Put", "Queue", "QueueInfo", "Queued",
-           "StateError", "Watch", "Worker", "command", "connect", "connect_async", "stale", "time_ms", "upgrade", "wait"]
+__all__ = ["Applied", "AsyncBatch", "AsyncBatchWorker", "AsyncEdgeraft", "AsyncJob", "AsyncLock", "AsyncPresence", "AsyncQueue", "AsyncWatch",
+           "AsyncWorker", "Batch", "BatchWorker", "Delete", "Edgeraft", "Error", "Index", "Item", "Job", "JobInfo", "Lock", "NotFound",
+           "Presence", "Put", "Queue", "QueueInfo", "Queued", "StateError", "Watch", "Worker", "command", "connect", "connect_async", "stale",
+           "time_ms", "upgrade", "wait"]
 
 _Object = TypeVar("_Object")
 
@@ -112,6 +113,10 @@ class Edgeraft:
     def propose(self, command: Value, *, idempotency_key: str = "") -> Index:
         """Commits a command, which all devices see in the same order, and returns its index."""
         return run(self._calls.propose(command, idempotency_key=idempotency_key))
+
+    def propose_batch(self, commands: Iterable[Value], *, idempotency_key: str = "") -> Optional[Index]:
+        """Commits up to 1,000 commands in order, all or none. Returns the index that they share, or None if there are none."""
+        return run(self._calls.propose_batch(commands, idempotency_key=idempotency_key))
 
     def status(self) -> Dict[str, Any]:
         """Returns what `edgeraft status --json` prints."""

@@ -63,10 +63,12 @@ class Wait(Blocking):
 
 
 class Attempt:
-    """One job in the hands of this worker. The session keeps it until `end`, so no other worker gets it before."""
+    """One job or batch in the hands of this worker. The session keeps it until `end`, so no other worker gets it before."""
 
-    def __init__(self, agent: Agent, job: dict[str, Any], lease: Lease, limits: Limits) -> None:
-        self.job = job
+    def __init__(self, agent: Agent, jobs: list[dict[str, Any]], lease: Lease, limits: Limits) -> None:
+        self.jobs = jobs
+        self.job = jobs[0]  # requests name a batch by its first job
+        self.name = f"job {self.job['id']}" if len(jobs) == 1 else f"the batch from job {self.job['id']}"
         self.lease = lease
         self.limits = limits
         self.is_overdue = False
@@ -116,13 +118,13 @@ class Attempt:
         self.on_overdue()
         self._stop()
         self._after(self.limits.kill_after, self._kill)
-        log.warning("job %d of the queue %r has reached max_time; it stays with this worker until its block ends",
-                    self.job["id"], self.job["queue"])
+        log.warning("%s of the queue %r has reached max_time; it stays with this worker until its block ends",
+                    self.name, self.job["queue"])
 
     def _kill(self) -> None:
         """Python cannot stop a thread. The log is left out, because that thread may hang in it."""
         try:
-            os.write(2, f"edgeraft: job {self.job['id']} has outlasted max_time and kill_after, so this program ends\n".encode())
+            os.write(2, f"edgeraft: {self.name} has outlasted max_time and kill_after, so this program ends\n".encode())
             faulthandler.dump_traceback(2)
         finally:
             os._exit(EXIT_OVERDUE)

@@ -4,7 +4,7 @@ from __future__ import annotations
 import json
 from typing import Any, AsyncIterator, Callable, Dict, Iterable, List, Mapping, Optional, Union
 
-from . import _txn
+from . import _batches, _txn
 from ._agent import Agent, consistency, milliseconds, route
 from ._attempt import Limits
 from ._duration import Duration, to_seconds
@@ -87,6 +87,12 @@ class AsyncEdgeraft:
 
     async def propose(self, command: Value, *, idempotency_key: str = "") -> Index:
         return to_index(await self._agent.change("POST", "/v1/propose", {}, to_bytes(command), idempotency_key))
+
+    async def propose_batch(self, commands: Iterable[Value], *, idempotency_key: str = "") -> Optional[Index]:
+        values = _batches.collect(commands, to_bytes)
+        if not values:
+            return None
+        return to_index(await _batches.send(self._agent.change("POST", "/v1/propose/batch", {}, _batches.to_body(values), idempotency_key)))
 
     async def status(self) -> Dict[str, Any]:
         return dict(json.loads((await self._agent.call("GET", "/v1/status"))[1]))

@@ -1,4 +1,4 @@
-"""The requests of one worker: it takes a job under a session, and reports the outcome."""
+"""The requests of one worker: it takes a job or a batch under a session, and reports the outcome."""
 from __future__ import annotations
 
 import contextlib
@@ -11,6 +11,7 @@ from typing import Any
 from ._agent import Agent, milliseconds, route
 from ._attempt import LONGEST_CALL, Attempt, Limits, Wait
 from ._background import Background
+from ._batches import check_agent
 from ._http import run
 from ._item import Error
 from ._lease import clock
@@ -22,14 +23,15 @@ ASK_AGAIN_SECONDS = 5.0  # for which a job that came after a cancelled wait is k
 class Consumer:
     """Any thread may call `close`. The other methods run in `background`."""
 
-    def __init__(self, agent: Agent, queue: str, ttl: float | None, limits: Limits) -> None:
+    def __init__(self, agent: Agent, queue: str, ttl: float | None, limits: Limits, batch_size: int | None) -> None:
         self._agent = blocking(agent)
         self._queue = queue
         self._ttl = ttl
         self._limits = limits
+        self._batch_size = batch_size  # None for a worker that takes single jobs
         self._attempt: Attempt | None = None  # the last one that may begin
         self._session: Session | None = None
-        self._job: dict[str, Any] | None = None  # which the session has
+        self._jobs: list[dict[str, Any]] = []  # which the session has
         self._backoff = Backoff(f"a worker of the queue {queue!r}")
         self._has_worked = False
         self._is_answered = True  # by the last take, so the session has no job that this object does not know
@@ -66,6 +68,7 @@ class Consumer:
                 if self._session:
                     self._session.note(error)
                 if not self._outlasts(error):
+                    check_agent(error)
                     raise
                 wait.aborted.wait(min(self._backoff.after(error), wait.left()))
                 if not wait.left():
@@ -94,7 +97,7 @@ class Consumer:
 
     def _postpone(self, error: Error, wait: Wait) -> None:
         if error.code == "job_lost":
-            self._job = None
+            self._jobs = []
             return
         if not self._outlasts(error):
             raise error
@@ -107,7 +110,7 @@ class Consumer:
         """Keeps the session after a cancelled wait. A loop around `wait_for` would otherwise write twice in each pass."""
         self._is_spare = True
         self._end_if_closed()
-        if self.wait is cancelled and (self._job or not self._is_answered):
+        if self.wait is cancelled and (self._jobs or not self._is_answered):
             timer = threading.Timer(ASK_AGAIN_SECONDS, self.background.post, [partial(self._abandon_if_last, cancelled)])
             timer.daemon = True
             timer.start()
@@ -118,13 +121,13 @@ class Consumer:
 
     def finish(self, attempt: Attempt, outcome: str, reason: bytes, patience: float) -> None:
         """Reports done, fail or return. If that is impossible, the end of the session brings the job back."""
-        self._job = None
+        self._jobs = []
         try:
             self._report_with_retry(attempt.job, outcome, reason, clock() + patience)
         except Error as error:
             if error.code in ("job_lost", "not_found"):
                 attempt.lease.end()
-                log.warning("job %d of the queue %r is no longer this worker's: %s", attempt.job["id"], self._queue, error)
+                log.warning("%s of the queue %r is no longer this worker's: %s", attempt.name, self._queue, error)
                 return
             self.abandon()
             if outcome == "done":  # otherwise the block's own exception is on its way
@@ -137,10 +140,10 @@ class Consumer:
         """Gives up the session and its job. The next take begins a new one."""
         if self._attempt:
             self._attempt.end()
-        if self._job and not self.is_tried:
+        if self._jobs and not self.is_tried:
             with contextlib.suppress(Error):
-                self._return_unstarted(self._job)
-        self._job = None
+                self._return_unstarted(self._jobs[0])
+        self._jobs = []
         if self._session:
             self._session.release()
         if self.closed:
@@ -151,7 +154,7 @@ class Consumer:
         self.background.post(self.abandon)
 
     def _end_if_closed(self) -> None:
-        if self.closed and (self._job is None or self._is_spare):
+        if self.closed and (not self._jobs or self._is_spare):
             self.abandon()
 
     def _outlasts(self, error: Error) -> bool:
@@ -160,10 +163,10 @@ class Consumer:
 
     def _take_once(self, wait: Wait) -> Attempt | None:
         if self._session is None or self._session.ended.is_set():
-            self._job = None
+            self._jobs = []
             self._session = Session(self._agent, self._ttl)
         self._ask_for_job(self._session, wait)
-        return Attempt(self._agent, self._job, self._session.lease(), self._limits) if self._job else None
+        return Attempt(self._agent, self._jobs, self._session.lease(), self._limits) if self._jobs else None
 
     def _recover_answer(self) -> None:
         """Finds the job that an aborted take may have got. The end of the session would count as its failure."""
@@ -173,13 +176,14 @@ class Consumer:
 
     def _ask_for_job(self, session: Session, wait: Wait) -> None:
         seconds = min(wait.left(), LONGEST_CALL)
-        query = {**session.fence, "wait": milliseconds(seconds), "timeout": milliseconds(0.9 * TRY_SECONDS)}
+        query = {**session.fence, "batch": self._batch_size, "wait": milliseconds(seconds), "timeout": milliseconds(0.9 * TRY_SECONDS)}
         agent = Agent(wait, self._agent.path, self._agent.timeout)
         self._is_answered = False
         _, answer = run(agent.attempt("POST", route("queues", self._queue, "take"), query, clock() + seconds + TRY_SECONDS))
         self._is_answered = True
         self.is_tried = False
-        self._job = json.loads(answer).get("job")
+        taken = json.loads(answer)
+        self._jobs = [taken["job"]] if taken.get("job") else taken.get("jobs") or []
 
     def _report(self, job: dict[str, Any], outcome: str, reason: bytes, **more: str) -> None:
         ask(self._agent, "POST", route("queues", self._queue, outcome), {"id": job["id"], "receipt": job["receipt"], **more}, reason)

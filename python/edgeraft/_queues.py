@@ -2,10 +2,11 @@
 from __future__ import annotations
 
 import json
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Iterable, Iterator
 from functools import partial
 from typing import Any, Literal, NamedTuple, overload
 
+from . import _batches
 from ._agent import Agent, Query, consistency, milliseconds, route
 from ._attempt import NO_LIMITS, Limits
 from ._duration import Duration, to_seconds
@@ -13,7 +14,7 @@ from ._http import iterate, run
 from ._item import Value
 from ._job import JobInfo, encode
 from ._lease import clock
-from ._worker import AsyncWorker, Worker
+from ._worker import AsyncBatchWorker, AsyncWorker, BatchWorker, Worker
 
 
 class _Counts(NamedTuple):
@@ -43,7 +44,7 @@ class Queued(NamedTuple):
     """The result of a put with `outbox=True`."""
 
     committed: bool  # False: only this device has the job so far
-    id: int | None  # None unless it is committed
+    id: int | None  # of the job, or of the first one of a batch; None unless it is committed
 
 
 async def list_queues(agent: Agent, stale: bool, idle: bool) -> list[QueueInfo]:
@@ -88,6 +89,10 @@ class AsyncQueue:
     def worker(self) -> AsyncWorker:
         return AsyncWorker(self._agent, self.name, self._ttl, self._limits)
 
+    def batches(self, size: int) -> AsyncBatchWorker:
+        _batches.check_size(size)
+        return AsyncBatchWorker(self._agent, self.name, self._ttl, self._limits, size)
+
     @overload
     async def put(self, value: Value, *, attempts: int | None = None, after: Duration | None = None, within: Duration | None = None,
                   ordered: bool = False, outbox: Literal[False] = False, idempotency_key: str = "") -> int: ...
@@ -102,7 +107,31 @@ class AsyncQueue:
         query = _options(attempts, after, within, ordered)
         if not outbox:
             return int((await self._agent.change("POST", path, query, encode(value), idempotency_key))["id"])
-        answer = await self._agent.keyed("POST", path, {**query, "outbox": "true"}, encode(value), idempotency_key)
+        return await self._put_via_outbox(path, query, encode(value), idempotency_key)
+
+    @overload
+    async def put_batch(self, values: Iterable[Value], *, attempts: int | None = None, after: Duration | None = None, within: Duration | None = None,
+                        ordered: bool = False, outbox: Literal[False] = False, idempotency_key: str = "") -> range: ...
+
+    @overload
+    async def put_batch(self, values: Iterable[Value], *, attempts: int | None = None, after: Duration | None = None, within: Duration | None = None,
+                        ordered: bool = False, outbox: Literal[True], idempotency_key: str = "") -> Queued: ...
+
+    async def put_batch(self, values: Iterable[Value], *, attempts: int | None = None, after: Duration | None = None, within: Duration | None = None,
+                        ordered: bool = False, outbox: bool = False, idempotency_key: str = "") -> range | Queued:
+        path = route("queues", self.name, "put", "batch")
+        jobs = _batches.collect(values, encode)
+        query = _options(attempts, after, within, ordered)
+        if not jobs:
+            return Queued(committed=True, id=None) if outbox else range(0)
+        body = _batches.to_body(jobs)
+        if outbox:
+            return await _batches.send(self._put_via_outbox(path, query, body, idempotency_key))
+        first = (await _batches.send(self._agent.change("POST", path, query, body, idempotency_key)))["id"]
+        return range(first, first + len(jobs))
+
+    async def _put_via_outbox(self, path: str, query: Query, body: bytes, key: str) -> Queued:
+        answer = await self._agent.keyed("POST", path, {**query, "outbox": "true"}, body, key)
         return Queued(committed=not answer.get("outbox"), id=answer.get("id"))
 
     async def jobs(self, state: str | None = None, *, stale: bool = False) -> AsyncIterator[JobInfo]:
@@ -147,6 +176,11 @@ class Queue:
         """Returns the iterator that `for` uses. It also has `get(seconds)` and `close()`."""
         return Worker(self._calls._agent, self.name, self._calls._ttl, self._calls._limits)
 
+    def batches(self, size: int) -> BatchWorker:
+        """Returns a worker that yields up to `size` jobs at a time. It does not wait for a batch to fill."""
+        _batches.check_size(size)
+        return BatchWorker(self._calls._agent, self.name, self._calls._ttl, self._calls._limits, size)
+
     @overload
     def put(self, value: Value, *, attempts: int | None = None, after: Duration | None = None, within: Duration | None = None,
             ordered: bool = False, outbox: Literal[False] = False, idempotency_key: str = "") -> int: ...
@@ -161,6 +195,20 @@ class Queue:
         than `after` seconds from now, and is set aside unless it begins `within` seconds from then. Later jobs wait
         for an `ordered` one through its failures. With `outbox` the call needs no quorum, and returns a `Queued`."""
         put = partial(self._calls.put, value, attempts=attempts, after=after, within=within, ordered=ordered, idempotency_key=idempotency_key)
+        return run(put(outbox=outbox))
+
+    @overload
+    def put_batch(self, values: Iterable[Value], *, attempts: int | None = None, after: Duration | None = None, within: Duration | None = None,
+                  ordered: bool = False, outbox: Literal[False] = False, idempotency_key: str = "") -> range: ...
+
+    @overload
+    def put_batch(self, values: Iterable[Value], *, attempts: int | None = None, after: Duration | None = None, within: Duration | None = None,
+                  ordered: bool = False, outbox: Literal[True], idempotency_key: str = "") -> Queued: ...
+
+    def put_batch(self, values: Iterable[Value], *, attempts: int | None = None, after: Duration | None = None, within: Duration | None = None,
+                  ordered: bool = False, outbox: bool = False, idempotency_key: str = "") -> range | Queued:
+        """Adds up to 1,000 jobs in order, all or none, and returns their IDs. The options are those of `put`, and hold for each job."""
+        put = partial(self._calls.put_batch, values, attempts=attempts, after=after, within=within, ordered=ordered, idempotency_key=idempotency_key)
         return run(put(outbox=outbox))
 
     def jobs(self, state: str | None = None, *, stale: bool = False) -> Iterator[JobInfo]:

@@ -1,4 +1,4 @@
-"""Loops over the jobs of a queue."""
+"""Loops over the jobs of a queue, one at a time or in batches."""
 from __future__ import annotations
 
 import threading
@@ -11,9 +11,11 @@ from ._consumer import Consumer
 from ._duration import Duration, to_seconds
 from ._http import run, when_dropped
 from ._item import Error
-from ._job import AsyncJob, Job, TakenJob
+from ._job import AsyncBatch, AsyncJob, Batch, Job
+from ._taken import Taken
 
-J = TypeVar("J", bound=TakenJob)
+J = TypeVar("J", bound=Taken)
+W = TypeVar("W")
 
 
 class _Working(Generic[J]):
@@ -21,9 +23,9 @@ class _Working(Generic[J]):
 
     _job_type: type[J]
 
-    def __init__(self, agent: Agent, queue: str, ttl: float | None, limits: Limits = NO_LIMITS) -> None:
+    def __init__(self, agent: Agent, queue: str, ttl: float | None, limits: Limits = NO_LIMITS, batch_size: int | None = None) -> None:
         self._agent = agent
-        self._consumer = Consumer(agent, queue, ttl, limits)
+        self._consumer = Consumer(agent, queue, ttl, limits, batch_size)
         self._asking = threading.Lock()
         self._last: J | None = None
         when_dropped(self, self._consumer.close)
@@ -54,7 +56,7 @@ class _Working(Generic[J]):
                 return None
             if last and last._unfinished.alive:
                 self._consumer.is_tried = last._entered  # a missing `with` is not the job's fault
-                raise RuntimeError(f"job {last.id} is unfinished: use `with job:` before you ask for the next one. "
+                raise RuntimeError(f"{last._attempt.name} is unfinished: use it in a `with` block before you ask for the next one. "
                                    "To work on several at once, run several loops over the queue")
             self._last = job = await self._take(timeout)
             return job
@@ -85,53 +87,69 @@ class _Working(Generic[J]):
         return None
 
 
-class Worker(_Working[Job]):
-    """An iterator that has one job at a time, and goes on after every outage."""
-
-    _job_type = Job
-
-    def __iter__(self) -> Worker:
+class _BlockingWorking(_Working[J]):
+    def __iter__(self: W) -> W:  # noqa: PYI019 - Python 3.9 has no Self
         return self
 
-    def __next__(self) -> Job:
+    def __next__(self) -> J:
         job = run(self._next(None))
         if job is None:
             raise StopIteration
         return job
 
-    def get(self, timeout: Duration) -> Job | None:
-        """Returns the next job, or None if there is none within `timeout` seconds."""
+    def get(self, timeout: Duration) -> J | None:
+        """Returns the next job or batch, or None if there is none within `timeout` seconds."""
         return run(self._get(timeout))
 
-    def __enter__(self) -> Worker:  # noqa: PYI034 - Python 3.9 has no Self
+    def __enter__(self: W) -> W:  # noqa: PYI019 - Python 3.9 has no Self
         return self
 
     def __exit__(self, *error: object) -> None:
         self.close()
 
 
-class AsyncWorker(_Working[AsyncJob]):
-    """`Worker` for asyncio. It goes on after a wait for a job was cancelled."""
-
-    _job_type = AsyncJob
-
-    def __aiter__(self) -> AsyncWorker:
+class _AsyncWorking(_Working[J]):
+    def __aiter__(self: W) -> W:  # noqa: PYI019 - Python 3.9 has no Self
         return self
 
-    async def __anext__(self) -> AsyncJob:
+    async def __anext__(self) -> J:
         job = await self._next(None)
         if job is None:
             raise StopAsyncIteration
         return job
 
-    async def get(self, timeout: Duration) -> AsyncJob | None:
+    async def get(self, timeout: Duration) -> J | None:
         return await self._get(timeout)
 
     async def aclose(self) -> None:
         self.close()
 
-    async def __aenter__(self) -> AsyncWorker:  # noqa: PYI034 - Python 3.9 has no Self
+    async def __aenter__(self: W) -> W:  # noqa: PYI019 - Python 3.9 has no Self
         return self
 
     async def __aexit__(self, *error: object) -> None:
         self.close()
+
+
+class Worker(_BlockingWorking[Job]):
+    """An iterator that has one job at a time, and goes on after every outage."""
+
+    _job_type = Job
+
+
+class BatchWorker(_BlockingWorking[Batch]):
+    """A `Worker` that has one batch at a time."""
+
+    _job_type = Batch
+
+
+class AsyncWorker(_AsyncWorking[AsyncJob]):
+    """`Worker` for asyncio. It goes on after a wait for a job was cancelled."""
+
+    _job_type = AsyncJob
+
+
+class AsyncBatchWorker(_AsyncWorking[AsyncBatch]):
+    """`BatchWorker` for asyncio."""
+
+    _job_type = AsyncBatch

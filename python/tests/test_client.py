@@ -2,6 +2,7 @@
 import asyncio
 import dataclasses
 import enum
+import itertools
 import pickle
 import queue
 import sys
@@ -99,6 +100,19 @@ class TestValues(unittest.TestCase):
         for value in dataclasses.make_dataclass("R", ["t"])(1), deque(), object():
             self.assertRaises(TypeError, to_bytes, value)
 
+    def test_a_batch_that_is_empty_or_mistaken_needs_no_agent(self):
+        er = edgeraft.connect(timeout=0)
+        jobs = er.queue("queue")
+        with mock.patch.object(Agent, "call", side_effect=AssertionError):
+            self.assertEqual((er.propose_batch([]), jobs.put_batch([]), jobs.put_batch(iter([]), outbox=True)), (None, range(0), (True, None)))
+            for send in er.propose_batch, jobs.put_batch:
+                for single in "text", b"bytes", {"bed": 3}, 3, None:
+                    self.assertRaisesRegex(TypeError, "list of values", send, single)
+                self.assertRaises(TypeError, send, [1, object()])
+                self.assertRaisesRegex(edgeraft.Error, "too_large", send, itertools.count())
+            for size in 0, 1001, 1.5, None:
+                self.assertRaises(ValueError, jobs.batches, size)
+
 
 class TestAdvice(unittest.TestCase):
     def test_only_a_program_with_a_key_is_told_to_repeat_it(self):
@@ -136,6 +150,20 @@ class TestAgent(unittest.TestCase):
             er.propose(bytes(1 << 20))
         self.assertEqual(refused.exception.code, "too_large")
 
+    def test_a_batch_of_commands(self):
+        er = edgeraft.connect(timeout=120)
+        values = [b"same", b"same", b"", b"\xff", *(b"%d" % n for n in range(996))]
+        index = er.propose_batch((value for value in values), idempotency_key=ME + "batch")
+        self.assertEqual(asyncio.run(edgeraft.connect_async().propose_batch(values, idempotency_key=ME + "batch")), index)
+        position = index - 1
+        for part in values[:1], values[1:3], values[3:]:
+            with er.commands(position) as commands:
+                items = [commands.get(120) for _ in part]
+            self.assertEqual([(item.index, item.data) for item in items], [(index, value) for value in part])
+            position = items[-1].position
+        self.assertRegex(position, f"^{index}@")
+        self.assertRaisesRegex(edgeraft.Error, "too_large", er.propose_batch, [bytes(40_000)] * 2)
+
     def test_a_timeout_may_be_endless(self):
         for timeout in (None, float("inf")):
             er = edgeraft.connect(timeout=timeout)
@@ -159,6 +187,7 @@ class TestAgent(unittest.TestCase):
                 er[ME + "n/" + numbers[-1]] = numbers[-1]
                 er.modify(ME + "count", lambda old: int(old or 0) + 1)
                 er.propose(ME + numbers[-1])
+                er.propose_batch([ME + numbers[-1]] * 2)
 
         with closing(er.watch(ME + "n/")) as changes, er.watch(ME + "none", progress=True) as marks, er.lock(ME[:-1], ttl=5) as lock:
             self.assertEqual(next(changes).kind, "present")
@@ -173,7 +202,8 @@ class TestAgent(unittest.TestCase):
             self.assertEqual([next(changes).value for _ in numbers], numbers)
         self.assertEqual(er[ME + "count"], str(len(numbers)))
         commands = (c.value[len(ME):] for c in er.commands(start) if c.value.startswith(ME))
-        self.assertEqual([next(commands) for _ in numbers], numbers)
+        thrice = [number for number in numbers for _ in range(3)]
+        self.assertEqual([next(commands) for _ in thrice], thrice)
 
     def test_a_watch_waits_for_a_limited_time_and_can_be_stopped(self):
         er = edgeraft.connect(timeout=120)

@@ -1,4 +1,6 @@
-"""Beside the modules of releases 0.4 to 0.6, which EDGERAFT_TEST_MODULES names, and on the data that they have left."""
+"""Beside the modules of releases 0.4 to 0.6, which EDGERAFT_TEST_MODULES names, and on the data that they have left.
+EDGERAFT_TEST_SIXTH names the agent of release 0.6.
+"""
 import os
 import re
 import subprocess
@@ -10,6 +12,7 @@ from unittest import mock
 import edgeraft
 from edgeraft._entries import REQUEST
 from edgeraft._http import run
+from edgeraft._position import Position
 from own_agent import PATIENCE, BlankAgentTest
 
 SOURCE = '''
@@ -100,6 +103,21 @@ class TestEarlierModules(BlankAgentTest):
         self.boot()
         for padding in 0, LARGE, 3 * LARGE:
             self.work_side_by_side([PRESENT, SIXTH, FIFTH, FOURTH], padding)
+
+    def test_earlier_releases_refuse_batches(self):
+        self.boot("EDGERAFT_TEST_SIXTH")
+        for call in (lambda: self.er.propose_batch([1]), lambda: self.queue.put_batch([1]), lambda: self.queue.put_batch([1], outbox=True),
+                     lambda: self.queue.batches(2).get(PATIENCE)):
+            self.assertRaisesRegex(edgeraft.Error, "too old for batches.*upgrade_needed", call)
+
+        position = Position(4)
+        position.take({"kind": "command", "index": 5, "more": True})
+        first, _ = position.take({"kind": "command", "index": 5})
+        resume = f"import edgeraft; next(edgeraft.connect({self.agent.path!r}).commands({first.position!r}))"
+        for module in FOURTH, FIFTH, SIXTH:
+            ended = subprocess.run([sys.executable, "-B", "-c", resume], env={"PYTHONPATH": module}, capture_output=True, text=True,
+                                   timeout=PATIENCE, check=False)
+            self.assertIn("ValueError: since is an index", ended.stderr)
 
     def test_beside_an_agent_of_the_fourth_release(self):
         self.boot("EDGERAFT_TEST_OLDER")

@@ -39,6 +39,55 @@ class TestQueues(OwnAgentTest):
             self.assertIsNone(worker.get(0.01))
         self.assertEqual((self.er.queues(), self.sessions.qsize()), ([], 1))
 
+    def test_batches(self):
+        self.check_batches_come_in_order()
+        self.check_jobs_of_a_failed_batch_come_alone()
+        self.check_options_hold_for_each_job()
+        asyncio.run(self.check_batches_under_asyncio())
+
+    def check_batches_come_in_order(self):
+        values = [{"bed": 3}, "3", 3, None, "", "bed ä", b"\xff\0"]
+        ids = self.queue.put_batch(iter(values), idempotency_key="once")
+        self.assertEqual(self.queue.put_batch(values, idempotency_key="once"), ids)
+        done = []
+        for batch in (worker := self.queue.batches(4)):
+            self.assertRaisesRegex(RuntimeError, "the batch from job .* is unfinished", worker.get, 0)
+            with batch:
+                done.append([(job.id, job.value) for job in batch])
+                if len(batch) < 4:
+                    worker.close(finish=FOREVER)
+        jobs = list(zip(ids, values))
+        self.assertEqual((done, self.states()), ([jobs[:4], jobs[4:]], []))
+
+    def check_jobs_of_a_failed_batch_come_alone(self):
+        self.queue.put_batch(["good", "bad"], attempts=2)
+        with self.queue.batches(10) as worker:
+            with self.assertRaises(ValueError), worker.get(PATIENCE) as batch:
+                raise ValueError
+            self.assertEqual((len(batch), batch.lost.is_set()), (2, True))
+            for value in "good", "bad":
+                with worker.get(PATIENCE) as batch:
+                    self.assertEqual([job.value for job in batch], [value])
+            self.assertIsNone(worker.get(0))
+
+    def check_options_hold_for_each_job(self):
+        queued = self.queue.put_batch(["a", "b"], after=3600, within=600, ordered=True, outbox=True)
+        jobs = [(job.id, job.state, job.within, job.ordered) for job in self.queue.jobs()]
+        self.assertEqual(jobs, [(id, "scheduled", 600, True) for id in (queued.id, queued.id + 1)])
+
+    async def check_batches_under_asyncio(self):
+        queue = self.aer.queue("other", ttl=FOREVER, max_time=0.01)
+        ids = await queue.put_batch(range(3))
+        with self.assertRaises(TimeoutError):
+            async with await queue.batches(10).get(PATIENCE) as batch:
+                await asyncio.sleep(PATIENCE)
+        self.assertEqual([job.id for job in batch], list(ids))
+        async for batch in self.aer.queue("other", ttl=FOREVER).batches(10):
+            async with batch:
+                self.assertEqual([job.value for job in batch], [0])
+            break
+        self.assertEqual([job.value async for job in queue.jobs()], [1, 2])
+
     def test_values_of_other_programs(self):
         for value in b"bed 3", b"3", "plain":
             self.queue.put(value)
