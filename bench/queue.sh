@@ -1,7 +1,14 @@
 #!/usr/bin/env bash
-# Compares queues with NATS JetStream, measures the outbox, and prints the tables of docs/background.
-# Needs root, mmdebstrap, a mounted /sys/kernel/tracing, and TMPDIR on ext4.
+# Compares queues with NATS JetStream, measures the outbox and batches, and prints the tables of docs/background.
+# Needs root, mmdebstrap, FUSE, a mounted /sys/kernel/tracing, and TMPDIR on ext4.
+#
+#   bench/queue.sh                             all tables
+#   bench/queue.sh -bench Batches              those of batches; each of the following is a part
+#   bench/queue.sh -bench Batches/speed        readings a second on slow cards, beside NATS and the release before batches
+#   bench/queue.sh -bench Batches/neighbour    the time of another program's put beside a stream
+#   bench/queue.sh -bench Batches/stream       wear and memory over a million readings; -readings N changes that number
+#   bench/queue.sh -bench Batches/wear         the wear without batches, and that of the outbox
 set -euo pipefail
 cd "$(dirname "$0")"
 
-go test ./queue -run '^$' -bench . -benchtime 1x -timeout 20m "$@"
+go test ./queue -run '^$' -bench . -benchtime 1x -timeout 30m "$@"

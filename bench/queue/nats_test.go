@@ -17,7 +17,7 @@ import (
 
 const (
 	consumer   = "workers"
-	natsConfig = `server_name: device-%d
+	natsConfig = `server_name: %s
 listen: "127.0.0.1:%d"
 jetstream {
 	store_dir: %q
@@ -34,17 +34,31 @@ cluster {
 // jetStream has a connection to each server.
 type jetStream []nats.JetStreamContext
 
-// startNATS runs the server of a Debian release. setting is a line for its jetstream block.
+// natsCluster is a set of servers with one queue.
+type natsCluster struct {
+	jetStream
+	name    string
+	servers []*lab.Process
+}
+
 func startNATS(t testing.TB, suite, setting string) *subject {
+	c := newNATSCluster(t, suite, setting, t.TempDir)
+	s := &subject{t: t, name: c.name, system: c.jetStream}
+	for _, server := range c.servers {
+		s.counters = append(s.counters, countFlushes(t, server))
+	}
+	return s
+}
+
+// newNATSCluster runs the server of a Debian release. setting is a line for its jetstream block, and newStore returns
+// the folder for the data of one server.
+func newNATSCluster(t testing.TB, suite, setting string, newStore func() string) (c natsCluster) {
 	program := filepath.Join(lab.DebianRoot(t, suite, "extract", "nats-server"), "usr/sbin/nats-server")
 	ports := agents.Ports(t, 2*devices)
 	routes := ports[devices:]
-	s := &subject{t: t}
-	var js jetStream
 	for i := range devices {
-		dir := t.TempDir()
-		config := filepath.Join(dir, "nats.conf")
-		text := fmt.Appendf(nil, natsConfig, i+1, ports[i], dir, setting, routes[i], routes[(i+1)%devices], routes[(i+2)%devices])
+		config := filepath.Join(t.TempDir(), "nats.conf")
+		text := fmt.Appendf(nil, natsConfig, natsName(i), ports[i], newStore(), setting, routes[i], routes[(i+1)%devices], routes[(i+2)%devices])
 		must(t, os.WriteFile(config, text, 0o600))
 		server := lab.Start(t, lab.Command{Name: "nats-server", Args: []string{program, "--config", config}})
 		var conn *nats.Conn
@@ -55,14 +69,15 @@ func startNATS(t testing.TB, suite, setting string) *subject {
 		t.Cleanup(conn.Close)
 		stream, err := conn.JetStream()
 		must(t, err)
-		js = append(js, stream)
-		s.name = fmt.Sprintf("NATS %s %s", conn.ConnectedServerVersion(), setting)
-		s.counters = append(s.counters, countFlushes(t, server))
+		c.jetStream = append(c.jetStream, stream)
+		c.name = fmt.Sprintf("NATS %s %s", conn.ConnectedServerVersion(), setting)
+		c.servers = append(c.servers, server)
 	}
-	lab.Eventually(t, "the stream exists", time.Minute, js.create)
-	s.system = js
-	return s
+	lab.Eventually(t, "the stream exists", time.Minute, c.create)
+	return c
 }
+
+func natsName(device int) string { return fmt.Sprint("device-", device+1) }
 
 func (js jetStream) create() error {
 	_, err := js[0].AddStream(&nats.StreamConfig{Name: queueName, Replicas: devices, Storage: nats.FileStorage, Retention: nats.WorkQueuePolicy})
