@@ -126,13 +126,14 @@ var shell = `set -e
 shopt -s expand_aliases
 sudo() { "$@"; }
 edgeraft() { setpriv --pdeathsig KILL %s "$@"; }
+cd %q
 `
 
 // runExample runs an example as a reader would, in the network of the lab, which has no route out.
 func (a *agent) runExample(where, prelude string, e example) {
 	a.t.Helper()
 	if e.language == "sh" {
-		prelude = fmt.Sprintf(shell, strings.Join(program, " ")) + prelude
+		prelude = fmt.Sprintf(shell, strings.Join(program, " "), a.dir) + prelude
 	}
 	code := strings.ReplaceAll(prelude+e.code, "/run/edgeraft/edgeraft.sock", filepath.Join(a.dir, "s"))
 	if strings.HasPrefix(e.code, "#!") { // a script for the reader's own services: the test checks only its syntax

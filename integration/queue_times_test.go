@@ -26,6 +26,7 @@ func TestQueueDeadlineOutlastsItsDeviceButNoBlackout(t *testing.T) {
 	one.must("queue", "put", "--within", "1s", testQueue, "too late")
 	one.awaitQueue(api.Queue{Waiting: 1, Failed: 1})
 	one.answersWith("queue list water failed", "too late", "did not begin in time")
+	one.expect(0, "stay set aside", "queue", "retry", testQueue)
 
 	one.proc.Kill()
 	three.proc.Kill()

@@ -25,7 +25,7 @@ var queuePutCommand = command{
 		"sensor | edgeraft queue put --lines --outbox readings",
 	define: func(fs *flag.FlagSet) action {
 		options := jobFlags(fs)
-		outbox := fs.Bool("outbox", false, "without a quorum, keep the job on this device and forward it later")
+		outbox := fs.Bool("outbox", false, "if the cluster cannot take the job now, keep it on this device and forward it later")
 		key := keyFlags(fs)
 		byLine := linesFlag(fs, "job")
 		return func(ctx context.Context, inv *invocation) error {
@@ -147,7 +147,8 @@ var queueListCommand = command{
 var queueRetryCommand = command{
 	name: "queue retry", args: "NAME [ID|STATE]", min: 1, max: 2, scope: scopeAgent, json: true,
 	summary: "retry the failed jobs of a queue, and print how many",
-	details: "With an ID, this is for that job alone. With the state paused, it ends the pauses after failures.",
+	details: "A job whose deadline has passed stays set aside. With an ID, this is for that job alone, which loses its deadline.\n" +
+		"With the state paused, it ends the pauses after failures.",
 	example: "edgeraft queue retry water\nedgeraft queue retry water 17",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		state := strings.Join(inv.args[1:], "")
@@ -156,11 +157,24 @@ var queueRetryCommand = command{
 			return usageError{why}
 		}
 		err := changeJobs((*client.Client).RetryJobs)(ctx, inv)
+		if retriesAllFailed := state == "" || state == api.JobFailed; err == nil && retriesAllFailed {
+			why = inv.whyStillFailed(ctx)
+		}
 		if err == nil && why != "" {
 			inv.note("%s", why)
 		}
 		return err
 	}),
+}
+
+// whyStillFailed returns "" unless a retry has left jobs set aside.
+func (inv *invocation) whyStillFailed(ctx context.Context) string {
+	name := inv.args[0]
+	all, _ := call(ctx, inv, (*client.Client).Queues) // the retry has succeeded, and this is only advice
+	if !slices.ContainsFunc(all.Queues, func(q api.Queue) bool { return q.Name == name && q.Failed > 0 }) {
+		return ""
+	}
+	return "jobs whose deadline has passed stay set aside; retry one by its ID, or remove all with: " + format.Command("edgeraft queue drop %s failed", name)
 }
 
 // whyNoRetry returns "" for the jobs that a retry changes.

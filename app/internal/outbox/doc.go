@@ -17,6 +17,7 @@
 //	keys   number in the order of arrival          ->  receipt of a caller's idempotency key
 //	lines  queue                                   ->  bounds of the numbers of its jobs, and their count
 //
-// Numbers have 8 bytes, big-endian. A value is a version byte, CBOR, and a CRC-32 of the key and those two.
+// Numbers have 8 bytes, big-endian. A value is a version byte, CBOR, and a CRC-32 of the key and those two. The version
+// is 2 for a Job that is a batch, and 1 otherwise.
 // The bounds serve only to notice damage and to salvage the file. Open adds those that are missing, as in a file of release 0.6.
 package outbox
