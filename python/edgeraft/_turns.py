@@ -8,7 +8,7 @@ from typing import NamedTuple
 from ._entries import Settles, Step
 
 HELP_SECONDS = 0.5  # after which any program settles a step without a caller, such as one from curl
-DEAD_SECONDS = 2  # the same for the step of a program that would settle it itself
+DEAD_SECONDS = 10  # the same for the step of a program that would settle it itself; as long as the default TTL of a lock
 DEAD_BYTES_A_SECOND = 500_000  # that program needs time to encode a large state
 
 

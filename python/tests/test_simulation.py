@@ -11,10 +11,10 @@ from unittest import mock
 
 import common  # noqa: F401 - it silences the log
 import edgeraft
-from edgeraft import _keeper, _sample
+from edgeraft import _keeper, _sample, _turns
 from edgeraft._checkpoints import Checkpoint, Checkpoints, store
 from edgeraft._disputes import Verdict
-from edgeraft._entries import FAREWELL, encode_outcomes
+from edgeraft._entries import FAREWELL, Step, encode_outcomes
 from edgeraft._http import run
 from edgeraft._keeper import Keeper
 from edgeraft._ledger import State
@@ -283,6 +283,16 @@ def short_of_time(seed):
     return mock.patch.object(_sample.Sample, "is_affordable", lambda sample: rng.random() < share)
 
 
+class TestTurns(unittest.TestCase):
+    def test_a_slow_command_stays_with_its_caller(self):
+        world = World(1)
+        step = Step(1, 0, 1, Program(world).keeper.sign(b'{"call":"add","args":[1,0]}')[1])
+        for waited, settled in (9, []), (11, [step]):
+            turn = _turns.Turn("other", now=waited, moved_at=0, state_bytes=0, is_needed=True, guessed=0, delay=0)
+            self.assertEqual(_turns.to_settle([step], turn), settled)
+
+
+@mock.patch.object(_turns, "DEAD_SECONDS", 2)  # so that a short run often takes a program for dead
 class TestSimulation(unittest.TestCase):
     def changes(self, *, has_strangers=False, may_differ=False):
         changes = 0
