@@ -100,7 +100,7 @@ func (s *Server) acquireLock(ctx context.Context, req *request) (any, error) {
 // lockAdmission returns the Admit of a request for a lock or a session.
 func (s *Server) lockAdmission(ctx context.Context, gate *fair.Gate, user []string, name string) func(take func() error) error {
 	state := s.Locks.State()
-	n := need{gate: gate, user: user, cost: 1}
+	n := need{gate: gate, user: user, cost: 1, grows: true}
 	n.room = func() (free, held int) { return state.Room(name, s.Node.ClusterTime()), 0 }
 	n.exists = func() bool {
 		l := state.Lock(name)
@@ -133,7 +133,7 @@ func (s *Server) openSession(ctx context.Context, req *request, wanted lock.Requ
 		return s.showLock(l), err
 	}
 	err = tooMany("%s gets no session, because the limit of %d workers and present programs is near, and %v; stop a program that has many, or remove its grant",
-		req.user()[0], lock.MaxSessions, fair.ErrNoRoom)
+		req.user()[0], lock.MaxSessionsAt(s.Locks.State().Level()), fair.ErrNoRoom)
 	s.refused.note(subject, err, "sudo ss -xp   (on each device, to find the programs)")
 	return nil, err
 }

@@ -130,11 +130,11 @@ func (s *Server) openObject(ctx context.Context, req *request) (any, error) {
 func (s *Server) commitOpen(ctx context.Context, req *request, command []byte) error {
 	name := req.name
 	grant := req.grant()
-	n := need{gate: &s.shares.objects, user: req.user(), cost: 1}
+	n := need{gate: &s.shares.objects, user: req.user(), cost: 1, grows: true}
 	n.room = func() (free, held int) {
 		all := s.Objects.State.List()
 		granted := only(all, func(o object.Object) bool { return grant != nil && grant.Allows(access.Object, o.Name) })
-		return object.MaxObjects - len(all), len(granted)
+		return s.Objects.State.Limit() - len(all), len(granted)
 	}
 	n.exists = func() bool {
 		_, exists, _ := s.Objects.State.Get(name)
@@ -243,7 +243,7 @@ func (s *Server) objectRefusal(name string, outcome object.Outcome) error {
 		return fail(http.StatusConflict, api.CodeConflict, "the object %q belongs to another program, with the encoding %q; nothing was changed; choose another name", name, o.Encoding)
 	case object.TooMany:
 		return fail(http.StatusInsufficientStorage, api.CodeStateFull,
-			"there are %d of %d objects, and %v; remove one: edgeraft objects delete NAME", len(s.Objects.State.List()), object.MaxObjects, fair.ErrNoRoom)
+			"there are %d of %d objects, and %v; remove one: edgeraft objects delete NAME", len(s.Objects.State.List()), s.Objects.State.Limit(), fair.ErrNoRoom)
 	case object.StateFull:
 		return fail(http.StatusInsufficientStorage, api.CodeStateFull, "keys and objects would exceed their limit of %d bytes; nothing was changed; delete something first", kv.MaxStateBytes)
 	case object.BacklogFull:

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/app/internal/fair"
+	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -18,6 +19,7 @@ type shares struct {
 	keys, sessions, locks, objects, queues, jobBytes fair.Gate
 
 	keysRefusedUntil atomic.Uint64 // a cluster time
+	nextRaise        atomic.Uint64 // the cluster time before which a lack of room does not ask the members again
 }
 
 func newShares() *shares {
@@ -61,6 +63,7 @@ type need struct {
 	// exists reports whether the state has what the proposal would add. It then takes no room.
 	exists func() bool
 	until  raft.Time // the cluster time up to which it is kept, if that is fixed, or 0
+	grows  bool      // its limit is higher from lock.LevelBatches on
 }
 
 // admit calls propose if there is room for the user, and otherwise returns fair.ErrNoRoom.
@@ -75,7 +78,23 @@ func (s *Server) admit(ctx context.Context, n need, propose func() error) error 
 	if err := s.Node.Barrier(ctx); err != nil {
 		return fmt.Errorf("look for room: %v: %w", err, raft.ErrNoLeader) // nothing was proposed
 	}
+	if err := s.pass(ctx, n, propose); !errors.Is(err, fair.ErrNoRoom) || !n.grows || !s.raiseLimits(ctx) {
+		return err
+	}
 	return s.pass(ctx, n, propose)
+}
+
+// raiseLimits reports whether the reserves now lie on top of the limits. After a failure it pauses, because each
+// attempt waits some seconds for a member that is off or older.
+func (s *Server) raiseLimits(ctx context.Context) bool {
+	if uint64(s.Node.ClusterTime()) < s.shares.nextRaise.Load() {
+		return false
+	}
+	err := s.useLevel(ctx, lock.LevelBatches)
+	if err != nil {
+		s.shares.nextRaise.Store(uint64(s.Node.ClusterTime()) + uint64(levelRetry.Milliseconds()))
+	}
+	return err == nil
 }
 
 // pass decides by the state that this device has now.

@@ -33,11 +33,11 @@ func takeAll(t *testing.T, limit int, code string, take func(name string) error)
 func TestQueueLimitsAreFindings(t *testing.T) {
 	t.Parallel()
 	a := loneAgent(t)
-	takeAll(t, lock.MaxSessions, api.CodeTooMany, func(name string) error {
+	takeAll(t, lock.MaxSessionsAt(lock.KnownLevel()), api.CodeTooMany, func(name string) error {
 		_, err := a.client.AcquireLock(t.Context(), "~"+name, client.AcquireOptions{TTL: 15 * time.Minute})
 		return err
 	})
-	a.awaitFinding("program_refused", "512 workers")
+	a.awaitFinding("program_refused", "576 workers")
 	a.run("present", "here", "yes")
 	a.awaitCLI("get", "here")
 	if found := fmt.Sprint(a.mustStatus().Findings); strings.Contains(found, "program_refused") {

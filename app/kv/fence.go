@@ -76,7 +76,15 @@ func (s *Store) lockAfter(put *Operation, binds raft.Index) raft.Index {
 // UseLocks must be called before the first Apply. The caller then reports the end of each lock with LockEnded.
 func (s *Store) UseLocks(locks Locks) { s.locks = locks }
 
-func (s *Store) knowsFences() bool { return s.locks != nil && s.locks.Level() >= LevelFences }
+// LockLevel returns the level of the locks beside the Store, or 0 without them.
+func (s *Store) LockLevel() int {
+	if s.locks == nil {
+		return 0
+	}
+	return s.locks.Level()
+}
+
+func (s *Store) knowsFences() bool { return s.LockLevel() >= LevelFences }
 
 // LockEnded has the next call of Apply remove the ephemeral keys of a lock. It runs on the goroutine of Apply.
 func (s *Store) LockEnded(token raft.Index) { s.ended = append(s.ended, token) }

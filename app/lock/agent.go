@@ -29,7 +29,7 @@ var (
 	ErrNotFree = errors.New("the lock is not free")
 	// ErrLost: the lock is not held with this token, and never will be again.
 	ErrLost = errors.New("the lock is lost")
-	// ErrTooMany: MaxLocks is reached. Nothing was changed.
+	// ErrTooMany: MaxLocksAt or MaxSessionsAt is reached. Nothing was changed.
 	ErrTooMany = errors.New("there are too many locks")
 	// ErrNoWaiter: the lock keeps its owner.
 	ErrNoWaiter = errors.New("no program waits for it on that device")
@@ -60,7 +60,7 @@ type Agent struct {
 	mu         sync.Mutex
 	holder     *Holder
 	gathering  *sharedRead          // has not started yet; may be nil
-	waitsUntil map[string]time.Time // by the name of a lock; at most MaxLocks
+	waitsUntil map[string]time.Time // by the name of a lock; at most MaxLocksAt
 }
 
 // NewAgent returns the Agent of device self. boot identifies the start of the operating system.

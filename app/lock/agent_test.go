@@ -244,12 +244,12 @@ func TestWaitingForAllLocks(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		a := newCluster().agent(attic)
 		for range 2 {
-			for i := range MaxLocks {
+			for i := range MaxLocksAt(KnownLevel()) {
 				a.waits(strconv.Itoa(i), waitsOn)
 			}
 			<-time.After(waitsOn * 2 / 3)
 		}
-		if got := len(a.Waiting()); got != MaxLocks {
+		if got := len(a.Waiting()); got != MaxLocksAt(KnownLevel()) {
 			t.Errorf("the device waits for %d locks", got)
 		}
 	})

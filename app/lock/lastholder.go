@@ -76,7 +76,7 @@ type precedence struct {
 // notePrecedence is called before a lock expires. The caller holds mu.
 func (s *State) notePrecedence(l *Lock, now raft.Time) {
 	maps.DeleteFunc(s.precedence, func(_ string, p precedence) bool { return now >= p.until })
-	if !l.reportedBack(now) || len(s.precedence) >= MaxLocks {
+	if !l.reportedBack(now) || len(s.precedence) >= MaxLocksAt(s.level) {
 		return
 	}
 	if s.precedence == nil {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -18,6 +19,22 @@ const SessionPrefix = "~"
 // MaxSessions is apart from MaxLocks, so that sessions cannot keep a service from its lock. It is a constant of
 // the format.
 const MaxSessions = 512
+
+// MaxLocksAt returns the limit of locks at a level.
+func MaxLocksAt(level int) int {
+	if level < LevelBatches {
+		return MaxLocks
+	}
+	return MaxLocks + fair.Locks.Reserve
+}
+
+// MaxSessionsAt returns the limit of sessions at a level.
+func MaxSessionsAt(level int) int {
+	if level < LevelBatches {
+		return MaxSessions
+	}
+	return MaxSessions + fair.Sessions.Reserve
+}
 
 var sessionNames = regexp.MustCompile(`^` + SessionPrefix + `[A-Za-z0-9_-]+$`)
 
@@ -33,21 +50,19 @@ func CheckNameOrSession(name string) error {
 }
 
 // HasRoom reports whether a lock or session of this name may be added.
-func (s *State) HasRoom(name string) bool { return hasRoom(s.Locks(), name) }
-
-func hasRoom(locks []Lock, name string) bool { return room(locks, name) > 0 }
+func (s *State) HasRoom(name string) bool { return room(s.Locks(), name, s.Level()) > 0 }
 
 // Room returns how many more locks may be added at a cluster time, or how many sessions if name is that of one.
 func (s *State) Room(name string, now raft.Time) int {
-	return room(withoutFree(slices.Clone(s.Locks()), now), name)
+	return room(withoutFree(slices.Clone(s.Locks()), now), name, s.Level())
 }
 
-func room(locks []Lock, name string) int {
+func room(locks []Lock, name string, level int) int {
 	firstSession, _ := find(locks, SessionPrefix)
 	if IsSession(name) {
-		return MaxSessions - (len(locks) - firstSession)
+		return MaxSessionsAt(level) - (len(locks) - firstSession)
 	}
-	return MaxLocks - firstSession
+	return MaxLocksAt(level) - firstSession
 }
 
 // Holds reports whether a lock is held with this token.

@@ -90,7 +90,7 @@ func TestLargestStateFitsOneRecord(t *testing.T) {
 	setting := Setting{strings.Repeat("k", MaxSettingKeyBytes), make([]byte, MaxSettingBytes), most}
 	largest := stored{
 		Level:    KnownLevel(),
-		Locks:    slices.Concat(slices.Repeat([]Lock{full}, MaxLocks), slices.Repeat([]Lock{session}, MaxSessions)),
+		Locks:    slices.Concat(slices.Repeat([]Lock{full}, MaxLocksAt(KnownLevel())), slices.Repeat([]Lock{session}, MaxSessionsAt(KnownLevel()))),
 		Settings: slices.Repeat([]Setting{setting}, MaxSettings),
 	}
 	if _, _, err := split(largest.encode()); err != nil {

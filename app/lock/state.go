@@ -77,7 +77,7 @@ const (
 	Malformed Outcome = 1 // this version cannot read the command
 	NotFree   Outcome = 2 // another device holds the lock, or may take it first
 	NotHeld   Outcome = 3 // no lock has this name and token
-	TooMany   Outcome = 4 // MaxLocks or MaxSettings is reached
+	TooMany   Outcome = 4 // MaxLocksAt, MaxSessionsAt or MaxSettings is reached
 	Changed   Outcome = 5 // the setting has another version
 )
 
@@ -118,7 +118,7 @@ func (s *State) Lock(name string) Lock {
 	return Lock{Name: name}
 }
 
-// Changed returns a channel that is closed when a lock or a setting changes after this call.
+// Changed returns a channel that is closed when a lock, a setting or the level changes after this call.
 func (s *State) Changed() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -162,6 +162,7 @@ func (s *State) apply(e raft.Entry) Outcome {
 	switch r.Kind {
 	case kindLevel:
 		s.level = max(s.level, r.Level)
+		s.set(s.locks)
 		return Done
 	case kindSet:
 		return s.store(*r.Setting, e.Index)
@@ -187,7 +188,7 @@ func (s *State) acquire(r record, e raft.Entry) Outcome {
 		return NotFree
 	case !s.data(r.Name).Admits(r.Device, r.DataID):
 		return NotFree
-	case !there && !hasRoom(locks, r.Name):
+	case !there && room(locks, r.Name, s.level) <= 0:
 		return TooMany
 	case !there:
 		locks = slices.Insert(locks, i, Lock{})

@@ -153,6 +153,18 @@ func TestLimits(t *testing.T) {
 		l.want(l.acquire(0, name(i), attic), Done, name(i))
 	}
 	l.want(l.acquire(0, "more", attic), TooMany, "one lock more")
+	raise, err := Raise(LevelBatches)
+	changed := l.app.Changed()
+	l.want(l.apply(0, raise, err), Done, "the level with the reserve on top")
+	select {
+	case <-changed:
+	default:
+		t.Error("the level has changed unnoticed")
+	}
+	for i := range 32 {
+		l.want(l.acquire(0, name(MaxLocks+i), attic), Done, "a lock of the reserve")
+	}
+	l.want(l.acquire(0, "more", attic), TooMany, "one lock beyond the reserve")
 	for _, bad := range []string{"", "a b", "-a", "a/b", strings.Repeat("n", MaxNameBytes+1)} {
 		if _, err := Acquire(bad, attic, ttl, "", Start{}); !errors.Is(err, ErrBadCommand) {
 			t.Errorf("name %q: %v", bad, err)

@@ -21,7 +21,7 @@ func (a *Agent) waits(name string, d time.Duration) {
 	if !known {
 		a.dropWaits()
 	}
-	if known || len(a.waitsUntil) < MaxLocks {
+	if known || len(a.waitsUntil) < MaxLocksAt(KnownLevel()) {
 		a.waitsUntil[name] = time.Now().Add(d)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
@@ -52,6 +53,16 @@ func (a *App) list() (all []Object) {
 		all = append(all, *a.objects[name])
 	}
 	return all
+}
+
+// Limit returns how many objects the cluster may have at its level.
+func (a *App) Limit() int { return limitAt(a.keys.LockLevel()) }
+
+func limitAt(level int) int {
+	if level < lock.LevelBatches {
+		return MaxObjects
+	}
+	return MaxObjects + fair.Objects.Reserve
 }
 
 // Due returns the time of the inner App.
@@ -130,7 +141,7 @@ func (a *App) apply(r record, e raft.Entry) Result {
 // open needs no room, because a new version is the way out for a program that stores no checkpoint.
 func (a *App) open(o *Object, r record, e raft.Entry) Result {
 	if o == nil {
-		if len(a.objects) >= MaxObjects {
+		if len(a.objects) >= a.Limit() {
 			return Result{Outcome: TooMany}
 		}
 		o = &Object{Name: r.name, Born: e.Index, Encoding: string(r.data)}

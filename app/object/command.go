@@ -127,7 +127,7 @@ const (
 	Malformed    Outcome = 1
 	Absent       Outcome = 2 // there is no such object, or it has another lineage
 	WrongVersion Outcome = 3
-	TooMany      Outcome = 4 // MaxObjects exist
+	TooMany      Outcome = 4 // App.Limit is reached
 	StateFull    Outcome = 5
 	BacklogFull  Outcome = 6 // no program has stored a checkpoint for too long
 

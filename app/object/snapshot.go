@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
@@ -101,7 +102,7 @@ func split(data []byte) (objects map[string]*Object, s *staged, inner []byte, er
 	if in.Byte() != snapshotVersion {
 		return nil, nil, nil, errors.Join(ErrBadSnapshot, wire.ErrVersion)
 	}
-	for range in.Size(MaxObjects) {
+	for range in.Size(limitAt(lock.KnownLevel())) {
 		o := readObject(&in)
 		objects[o.Name] = o
 	}

@@ -4,7 +4,9 @@
 // the reserve is closed to whoever holds much, and each further user can take only a fraction of what is left of it.
 //
 // For the replicated state, an agent applies the rule before it proposes (Gate). Only the agent knows its callers, and
-// members of every release must compute the same result for each command. So these reserves lie within the limits.
+// members of every release must compute the same result for each command. So these reserves lie within the hard limits.
+// From lock.LevelBatches on, those of sessions, locks, objects and queues are the released constants plus the reserves,
+// which makes these four reserves constants of the format.
 package fair
 
 // Pool is a resource, counted in its own unit.

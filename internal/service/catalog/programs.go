@@ -16,12 +16,11 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-const (
-	// linger is the time for which a report outlasts its call. A living wrapper calls again at once.
-	linger = 2 * time.Second
-	// maxWrappers limits the wrappers that report. Further ones are refused, and work without a report.
-	maxWrappers = lock.MaxLocks
-)
+// linger is the time for which a report outlasts its call. A living wrapper calls again at once.
+const linger = 2 * time.Second
+
+// maxWrappers limits the wrappers that report. Further ones are refused, and work without a report.
+var maxWrappers = lock.MaxLocksAt(lock.KnownLevel())
 
 // states has the valid states. Of several wrappers of one lock, the later state counts.
 var states = []string{
