@@ -1,21 +1,32 @@
 package boltlog
 
-import "fmt"
+import (
+	"fmt"
 
-// formatBarred is the version of the identity file after BarEarlierReleases, numbered after release 0.6. The content
-// is the same.
-const formatBarred = 6
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+)
 
-func (f identityFile) format() byte {
-	if f.barred {
-		return formatBarred
+// Bar names the oldest release that opens a directory. It is stored as the version of the identity file, whose content
+// is the same with each.
+type Bar byte
+
+// The bars.
+const (
+	FromRelease06 Bar = 6
+	FromRelease07 Bar = 7
+)
+
+func (f identityFile) format() byte { return max(format, byte(f.bar)) }
+
+// BarEarlierReleases is RaiseBar with FromRelease06.
+func (l *Log) BarEarlierReleases() error { return l.RaiseBar(FromRelease06) }
+
+// RaiseBar makes the releases before a bar refuse this directory with ErrVersion. That is durable when it returns,
+// and lasts until Replace. A higher bar stays.
+func (l *Log) RaiseBar(bar Bar) error {
+	if bar != FromRelease06 && bar != FromRelease07 { // this release could not open the directory either
+		return fmt.Errorf("bar earlier releases: there is no bar %d", bar)
 	}
-	return format
-}
-
-// BarEarlierReleases makes releases up to 0.5 refuse this directory with ErrVersion. That is durable when it returns,
-// and lasts until Replace.
-func (l *Log) BarEarlierReleases() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {
@@ -28,8 +39,13 @@ func (l *Log) BarEarlierReleases() error {
 	if !known.valid {
 		return fmt.Errorf("bar earlier releases: the identity file in %s is damaged or missing; a restart writes it anew", l.dir)
 	}
-	known.barred = true
-	if err := writeIdentity(l.dir, known); err != nil {
+	if known.bar >= bar {
+		err = smallfile.SyncDir(l.dir) // an earlier call may have failed just before this step
+	} else {
+		known.bar = bar
+		err = writeIdentity(l.dir, known)
+	}
+	if err != nil {
 		return fmt.Errorf("bar earlier releases: %w", err)
 	}
 	return nil

@@ -31,7 +31,7 @@ type identityFile struct {
 	Replaces []raft.NodeID // as in Identity
 
 	exists, valid bool
-	barred        bool // it is written with formatBarred
+	bar           Bar // 0: none
 }
 
 // readIdentity reads DIR/identity. An unreadable content is no error, because
@@ -46,9 +46,11 @@ func readIdentity(dir string) (identityFile, error) {
 	}
 	var id identityFile
 	err = wire.DecodeStored(b, format, &id)
-	if errors.Is(err, wire.ErrVersion) {
-		err = wire.DecodeStored(b, formatBarred, &id)
-		id.barred = true
+	for _, bar := range []Bar{FromRelease06, FromRelease07} {
+		if errors.Is(err, wire.ErrVersion) {
+			err = wire.DecodeStored(b, byte(bar), &id)
+			id.bar = bar
+		}
 	}
 	if errors.Is(err, wire.ErrVersion) {
 		return identityFile{}, unreadable("the identity file", err)
