@@ -11,6 +11,7 @@ import (
 func TestNoMemberMissesTheLevelOfARestore(t *testing.T) {
 	t.Parallel()
 	other := newAgent(t, lab.New(t, 1), 1)
+	other.release = lab.ReleaseBinary(t, lab.SixthRelease) // a backup of a new cluster would need a higher level
 	other.start()
 	other.must("init")
 	other.awaitCLI("put", "door", "shut")
@@ -21,7 +22,7 @@ func TestNoMemberMissesTheLevelOfARestore(t *testing.T) {
 	other.must("backup", file)
 	restore := []string{"restore", "--yes", file}
 
-	c := releasedCluster(t, "")
+	c := upgradedCluster(t)
 	one := c.agents[0]
 	back := c.agents[2]
 	one.awaitCLI("members", "transfer", one.name())

@@ -220,7 +220,7 @@ func (c *cluster) expectNoDowngrade(t *testing.T, back *agent, release, reason s
 // The earlier release cannot read an acquire with a short lease. It would take the lock for free, and run a second copy.
 func TestNoDowngradeAfterFast(t *testing.T) {
 	t.Parallel()
-	c := releasedCluster(t, "")
+	c := upgradedCluster(t)
 	one, back := c.agents[0], c.agents[2]
 	if err := one.client.DefineService(t.Context(), api.ServiceSpec{Name: "web", Units: []string{"web.service"}, Fast: true}); err != nil {
 		t.Fatal(err)

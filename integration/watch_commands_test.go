@@ -12,7 +12,7 @@ import (
 
 func TestCommandsOutlastKeysAndSnapshots(t *testing.T) {
 	t.Parallel()
-	c := releasedCluster(t, "", smallLog, "EDGERAFT_LIMITS_WATCH_HISTORY_BYTES=131072")
+	c := upgradedCluster(t, smallLog, "EDGERAFT_LIMITS_WATCH_HISTORY_BYTES=131072")
 	leader := c.awaitLeader(c.agents)
 	off := c.others(leader)[0]
 	first, err := leader.propose("first")

@@ -66,6 +66,7 @@ type agent struct {
 
 	// The tasks.
 	device  *deviceTask
+	founder *founderTask
 	locks   *lock.Agent
 	health  *healthTask
 	history *historyTask
@@ -113,6 +114,7 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	a.web = web.New(a, a.socket, logger)
 
 	a.device = &deviceTask{agent: a, invitations: make(chan seal.Key, 1), running: make(chan struct{}), ended: make(chan struct{})}
+	a.founder = newFounderTask(a)
 	a.health = &healthTask{agent: a, changed: wakeup.New()}
 	a.locks.Contended = a.health.contended
 	a.lessor.Spared = a.health.spares
@@ -155,6 +157,8 @@ func (a *agent) run(ctx context.Context, socket net.Listener) error {
 		a.access.run,
 		a.access.endSessions,
 		a.device.run,
+		a.founder.run,
+		a.followBar,
 		func(ctx context.Context) error { return a.program.begin(ctx, a) },
 		a.locks.Run,
 		a.services.shutdowns.Run,

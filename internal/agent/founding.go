@@ -41,6 +41,9 @@ func (a *agent) found(ctx context.Context, anyway bool) (api.Setup, error) {
 	if err := d.server.Barrier(ctx); err != nil {
 		return api.Setup{}, fmt.Errorf("wait for the new cluster: %w", err)
 	}
+	if err := a.awaitStep(ctx, a.founder.tried); err != nil {
+		return api.Setup{}, fmt.Errorf("wait for the new cluster: %w", err)
+	}
 	key, _ := d.trust.Invitation() // a founder has one
 	return api.Setup{ClusterID: cluster.String(), Key: key.Text()}, nil
 }

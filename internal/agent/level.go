@@ -85,7 +85,7 @@ func (a *agent) UseLevelOfRestore(ctx context.Context) error {
 	used := a.locks.State().Level()
 	err := d.server.Look(ctx, func(at server.At) {
 		level = max(lock.LevelToAdopt(a.app.Staged()), a.app.StagedLevel())
-		if used < lock.LevelPromises && level >= lock.LevelPromises {
+		if used < level && level >= lock.LevelPromises { // a restore that fails must bar no release
 			noRoom = a.app.CheckStagedRoom(at.Time)
 		}
 	})

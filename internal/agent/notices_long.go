@@ -16,7 +16,6 @@ import (
 // The topics of calls between agents.
 const (
 	topicProgram = "program" // a call that the agent relays to a wrapper
-	topicBar     = "bar-0.5" // see raiseBehindBar
 	topicClock   = "clock"   // see package stamp
 	topicHistory = "history"
 	topicReport  = "report"  // the whole notice of a follower

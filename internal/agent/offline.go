@@ -55,6 +55,9 @@ func InitOffline(cfg config.Config, anyway bool) (setup api.Setup, err error) {
 			return api.Setup{}, err
 		}
 	}
+	if err := markFounder(cfg.DataDir, cluster); err != nil {
+		return api.Setup{}, fmt.Errorf("found a cluster: %w", err)
+	}
 	rd := core.Ready()
 	if err := db.Save(*rd.Save); err != nil {
 		return api.Setup{}, fmt.Errorf("found a cluster: %w", err)

@@ -109,6 +109,9 @@ type Config struct {
 	// BarredLevel, if not 0, is the UsedLevel from which the caller keeps lower releases off the members by other
 	// means. The snapshot for such a level waits while DelaySnapshot is true.
 	BarredLevel int
+	// SelfBarredLevel, if not 0, is the UsedLevel from which the caller does so on every device that applies the level,
+	// also on one that joins later. Such a level causes no snapshot, so a new cluster keeps its first entries.
+	SelfBarredLevel int
 	// AppVersion is for raft.Join. Refuse, if not nil, returns why a leader does not admit a device, or "".
 	AppVersion int
 	Refuse     func(raft.Join) string

@@ -78,6 +78,9 @@ func (s *Server) snapshotLossy() bool { return s.cfg.SnapshotLossy != nil && s.c
 
 func (s *Server) levelNeedsSnapshot() bool {
 	level := s.levelToSnapshot()
+	if s.cfg.SelfBarredLevel != 0 && level >= s.cfg.SelfBarredLevel {
+		return false
+	}
 	barred := s.cfg.BarredLevel != 0 && level >= s.cfg.BarredLevel
 	if barred && s.snapshotDelayed {
 		return false
