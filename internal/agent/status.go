@@ -64,7 +64,11 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 	for _, o := range a.app.objects.List() {
 		f.UnsavedVersionFor[o.Name] = time.Duration(o.UnsavedVersionFor(d.server.ClusterTime())) * time.Millisecond
 		s.Objects = append(s.Objects, app.DescribeObject(s.Cluster.ID, o, a.store))
-		s.State.Bytes += uint64(o.Bytes())
+		f.ObjectBytes += uint64(o.Bytes())
+	}
+	s.State.Bytes += f.ObjectBytes
+	if health.NearlyFull(s.State) {
+		f.MainPrefix = a.store.MainPrefix()
 	}
 	s.Queues = app.DescribeQueuesAt(a.app.queues, a.ClusterTime()).Queues
 	s.Founding = apiFounding(st.Founding, s.Node)
@@ -83,6 +87,7 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 	a.fillLocks(&f, st.Config, append(others.Traits, a.traits(d, *s)))
 	f.Demoted = a.demoted(st.Config)
 	f.AddMayFail()
+	f.RaisesLevel = a.founder.raising.Load() // before the level is read, because the raise may end in between
 	a.services.fill(&f)
 	f.FailedJobs = health.ReadFailedJobs(a.nextKey)
 	f.KeysRefusedFor = a.keysRefusedFor()

@@ -270,20 +270,3 @@ func idempotencyFull(f *Facts) []found {
 		next: "edgeraft watch   (to find the program that makes so many changes)",
 	}}
 }
-
-func stateFull(f *Facts) []found {
-	s := f.Status.State
-	if s.LimitBytes == 0 || s.Bytes < s.LimitBytes/10*9 {
-		return nil
-	}
-	also := []api.Step{{Text: "The copies of folders count, too:", Command: "edgeraft files"}}
-	if len(f.Status.Objects) > 0 {
-		also = append(also, api.Step{Text: "So do replicated objects:", Command: "edgeraft objects list"})
-	}
-	return []found{{
-		text:   "The storage for keys and files is nearly full.",
-		detail: fmt.Sprintf("It has %s of %s. At the limit, new values and files are refused.", format.Size(s.Bytes), format.Size(s.LimitBytes)),
-		next:   "edgeraft list",
-		also:   also,
-	}}
-}

@@ -1,6 +1,10 @@
 package health
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/edgeraft/edgeraft/app/lock"
+)
 
 // traitsOf returns the traits of a member, and whether they are known.
 func (f *Facts) traitsOf(id string) (Traits, bool) {
@@ -38,4 +42,26 @@ func memberOutdated(f *Facts) (all []found) {
 		})
 	}
 	return all
+}
+
+// olderRules is silent while this device may not have applied the entry with the level.
+func olderRules(f *Facts) []found {
+	s := &f.Status
+	if f.Level == 0 || f.Level >= lock.LevelBatches || f.RaisesLevel || !f.isMember() || s.Cluster.Leader == "" || s.Node.Behind {
+		return nil
+	}
+	lacking := []string{"batches", "the higher limits", "deadlines that outlast a retry"}
+	if f.Level < lock.LevelWorkers {
+		lacking = append(lacking, "the rules of queues on order, blame and times")
+	}
+	x := found{
+		text:   "The cluster still goes by the rules of an earlier release.",
+		detail: "It lacks " + list(lacking) + ". They come with the first use of a queue or a batch while all members are upgraded and running.",
+		next:   "edgeraft members list",
+	}
+	if older, _ := f.Below(lock.LevelBatches); len(older) > 0 {
+		slices.Sort(older)
+		x.detail += " Upgrade " + list(older) + "."
+	}
+	return []found{x}
 }

@@ -135,8 +135,10 @@ var online = []entry{
 		"`edgeraft once` could not start a cron job"},
 	{"queue_failed", api.LevelLook, ofCluster, queueFailed,
 		"a [queue](docs/programs/queues.md#retry-or-drop-failed-jobs) has set jobs aside, because they kept failing or were too late"},
+	{"state_full", api.LevelLook, ofCluster, stateFull,
+		"the shared state is 80 % full. It names what takes the room: keys, queues or objects"},
 	{"queue_full", api.LevelLook, ofCluster, queueFull,
-		"a [queue](docs/reference/limits.md#queues) refuses jobs, or nearly does"},
+		"a [queue](docs/reference/limits.md#queues) refuses jobs, or nearly does. For a small queue in a full state, `state_full` replaces it"},
 	{"queue_unattended", api.LevelLook, ofCluster, queueUnattended,
 		"a [queue](docs/programs/queues.md) has no worker, and a job that has waited for 10 minutes"},
 	{"queue_stalled", api.LevelLook, ofCluster, queueStalled,
@@ -151,8 +153,6 @@ var online = []entry{
 		"an [object's](docs/programs/objects.md) state differed from its checkpoint"},
 	{"object_unsaved", api.LevelLook, ofCluster, objectUnsaved,
 		"an object needs a checkpoint: its commands have used half of their space, or its new version has had none for 30 s"},
-	{"state_full", api.LevelLook, ofCluster, stateFull,
-		"the shared state is 90 % full"},
 	{"idempotency_full", api.LevelLook, ofCluster, idempotencyFull,
 		"a program has had [its share](docs/reference/limits.md#how-programs-share-a-cluster) of the idempotency keys"},
 
@@ -278,4 +278,6 @@ var online = []entry{
 		"some devices have another cluster name"},
 	{"stranger", api.LevelFine, ofDevice, stranger,
 		"some devices have another invitation"},
+	{"older_rules", api.LevelFine, ofCluster, olderRules,
+		"an upgraded cluster still goes by [the rules of an earlier release](docs/operate/upgrading.md#when-the-new-rules-begin)"},
 }

@@ -100,7 +100,7 @@ func queueFailed(f *Facts) (all []found) {
 
 func queueFull(f *Facts) (all []found) {
 	for _, q := range f.Status.Queues {
-		if !q.Full {
+		if !q.Full || f.isCrowdedOut(q) {
 			continue
 		}
 		all = append(all, found{

@@ -101,7 +101,7 @@ func init() {
 			s.Services = []api.Service{{Name: "redis", Device: s.Members[2].ID}}
 		})), "shed is drained, but still runs redis."},
 		{"member_outdated", facts(levels(2, 2, 0), func(f *Facts) { f.Level = 2 }), "shed runs a version"},
-		{"fine", facts(levels(2, 2, 0), func(f *Facts) { f.Level = 1 }), "Everything is fine."},
+		{"older_rules", facts(levels(2, 2, 0), func(f *Facts) { f.Level = 1 }), "Upgrade attic, cellar and shed."},
 	}...)
 }
 
