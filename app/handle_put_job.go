@@ -9,6 +9,9 @@ import (
 	"github.com/edgeraft/edgeraft/app/queue"
 )
 
+// whereRoomWent has the command that explains each refusal of a put.
+var whereRoomWent = map[queue.Outcome]string{queue.Full: "edgeraft status", queue.TooMany: "edgeraft queue list"}
+
 // readPut returns the checked command of a put. The request may be a repetition, or may have waited in the socket,
 // so only its caller knows when the time up to the deadline began.
 func (s *Server) readPut(req *request, values [][]byte) (queue.Command, error) {
@@ -75,7 +78,7 @@ func (s *Server) putValues(ctx context.Context, req *request, values [][]byte) (
 	}
 	result, err := s.storeJob(ctx, req, put)
 	if err == nil || s.isUnreported(req.name, result.Outcome) {
-		s.refused.note("queue "+req.name, err, "edgeraft queue list")
+		s.refused.note("queue "+req.name, err, whereRoomWent[result.Outcome])
 	}
 	return api.Queued{ID: result.ID}, err
 }

@@ -203,10 +203,10 @@ func queueRefusal(c queue.Command, outcome queue.Outcome) error {
 		return nil
 	case queue.Full:
 		return fail(http.StatusInsufficientStorage, api.CodeQueueFull,
-			"the job was not stored, because the queue %s would exceed its share of the room that other queues and keys leave; start workers, or remove jobs or keys; see edgeraft queue list", c.Queue)
+			"nothing was stored, because the queue %s would exceed its share of the room that other queues and keys leave; start workers, or remove jobs or keys; edgeraft status shows what takes the room", c.Queue)
 	case queue.TooMany:
 		return fail(http.StatusInsufficientStorage, api.CodeQueueFull,
-			"the job was not stored, because the limit of %d queues with jobs is near, and %v; see edgeraft queue list", queue.MaxQueues, fair.ErrNoRoom)
+			"nothing was stored, because about %d queues have jobs, and %v; see edgeraft queue list", queue.MaxQueues, fair.ErrNoRoom)
 	case queue.LockLost:
 		return lockLost(lock.Held{Name: c.Lock, Token: c.Token})
 	case queue.JobLost:

@@ -44,7 +44,7 @@ var errNoBytes = errors.New("the queue has had its share of the space")
 // for the former, and errNoBytes for the latter.
 func (s *Server) admitJob(ctx context.Context, user []string, put queue.Command, propose func() error) error {
 	name := put.Queue
-	place := need{gate: &s.shares.queues, user: user, cost: 1, name: name}
+	place := need{gate: &s.shares.queues, user: user, cost: 1, name: name, grows: true}
 	place.room = func() (free, held int) { return s.Queues.Room(name).Queues, 0 }
 	place.exists = func() bool { return s.Queues.Room(name).Held > 0 }
 

@@ -51,4 +51,4 @@ func decodeBatch(b []byte) (commands [][]byte) {
 	return commands
 }
 
-func (s *Store) knowsBatches() bool { return s.locks != nil && s.locks.Level() >= LevelBatches }
+func (s *Store) knowsBatches() bool { return s.LockLevel() >= LevelBatches }

@@ -10,10 +10,6 @@ import (
 	"github.com/edgeraft/edgeraft/app/lock"
 )
 
-// reservedQueues come on top of MaxQueues from lock.LevelBatches on. It is a constant of the format, and equals the
-// reserve of fair.Queues.
-const reservedQueues = 16
-
 // Room is what the hard limits leave to one queue.
 type Room struct {
 	Queues int // how many more queues may get jobs
@@ -31,7 +27,7 @@ func (a *App) Room(queue string) Room {
 func (a *App) room(queue string) Room {
 	queues := MaxQueues
 	if a.locks.Level() >= lock.LevelBatches {
-		queues += reservedQueues
+		queues += fair.Queues.Reserve
 	}
 	return Room{
 		Queues: queues - len(a.jobs.queues),

@@ -38,7 +38,11 @@ func (c comeback) run(t testing.TB, release string, patience time.Duration) (too
 	if release != "" {
 		cluster.Use(release)
 	}
-	cluster.Found()
+	if c.receiver == "" {
+		cluster.Found()
+	} else {
+		foundAndUpgrade(cluster, c.receiver)
+	}
 	leader := cluster.Leader()
 	late := cluster.Agents[leader.Number%3]
 	late.Process.Kill()
@@ -90,6 +94,18 @@ func (c comeback) run(t testing.TB, release string, patience time.Duration) (too
 		t.Errorf("the term went from %d to %d", before, after)
 	}
 	return took, slowest, refused
+}
+
+// foundAndUpgrade makes a cluster whose data an earlier release can still open.
+func foundAndUpgrade(c *agents.Cluster, release string) {
+	upgraded := c.Agents[0].Command.Args[0]
+	c.Use(release)
+	c.Found()
+	c.Use(upgraded)
+	for _, a := range c.Agents {
+		a.Process.Kill()
+		a.Start()
+	}
 }
 
 // isCurrent reports whether a linearizable read is quick. A slow one also succeeds on a device that gets one

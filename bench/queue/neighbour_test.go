@@ -12,7 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/bench/agents"
 )
 
-const neighbourPuts = 100 // of each kind
+const neighbourPuts = 200 // of each kind
 
 // neighbour is another program on the sensor's device.
 type neighbour struct {
