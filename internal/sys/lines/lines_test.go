@@ -58,6 +58,6 @@ func TestNextWaitsForOneLineAndReadsOnePortion(t *testing.T) {
 	in := strings.NewReader("a\nb\nc\nd\n")
 	lines, err := NewReader(in, 5, 100).Next()
 	if len(lines) != 2 || in.Len() != 3 || err != nil {
-		t.Errorf("%q, %v, and %d bytes are left", lines, err, in.Len())
+		t.Errorf("%v, %v, and %d bytes are left", lines, err, in.Len())
 	}
 }
