@@ -153,10 +153,27 @@ func TestBatchesInTheOutbox(t *testing.T) {
 	}
 }
 
-func TestBatchInTheOutboxWaitsForItsLevel(t *testing.T) {
+func TestOutboxForwardsABatchSinglyBelowItsLevel(t *testing.T) {
+	for _, level := range []int{lock.LevelQueues, lock.LevelWorkers} {
+		s := newSensor(t, level)
+		s.hear(true)
+		s.putBatch(inOutbox, "a", "", "c")
+		s.put(inOutbox, "d")
+		s.boot(s.card())
+		s.putBatch(inOutbox, "a", "", "c")
+		s.delivers("a", "", "c", "d")
+		if got := s.locks.State().Level(); got != level {
+			t.Errorf("the level has risen from %d to %d", level, got)
+		}
+	}
+}
+
+func TestBatchForAnOlderClusterHoldsUpNoEarlierJob(t *testing.T) {
+	before := newSensor(t, lock.LevelBatches)
+	before.put(inOutbox, "a")
+	before.putBatch(inOutbox, "b", "c")
 	s := newSensor(t, lock.LevelWorkers)
-	s.put(inOutbox, "a")
-	s.putBatch(inOutbox, "b", "c")
+	s.boot(before.card())
 	s.drain()
 	if left := s.forwarder.DescribeOutbox().Queues[0]; left.Jobs != 2 || left.Obstacle.Code != api.CodeUpgradeNeeded {
 		t.Errorf("the outbox has %+v", left)

@@ -14,6 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/internal/outbox"
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/app/queue"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -71,6 +72,9 @@ func (s *Server) putViaOutbox(ctx context.Context, req *request, put queue.Comma
 
 	patience, cancel := context.WithTimeout(ctx, min(directPatience, req.timeout/2))
 	defer cancel()
+	if len(put.More) > 0 && s.lacksBatches(patience) {
+		return api.Queued{Outbox: true}, s.keepSingly(kept, put)
+	}
 	if s.mayGoDirectly(patience, put) {
 		direct := *req
 		direct.key = key
@@ -97,6 +101,31 @@ func (s *Server) mayGoDirectly(ctx context.Context, put queue.Command) bool {
 		return false
 	}
 	return s.useLevel(ctx, put.Level()) == nil
+}
+
+// lacksBatches goes by the state of this device, and asks no member.
+func (s *Server) lacksBatches(ctx context.Context) bool {
+	return s.awaitReplay(ctx) == nil && s.Locks.State().Level() < lock.LevelBatches
+}
+
+// keepSingly keeps a batch as single jobs. As a whole it would hold up its queue until all members are upgraded, and
+// an earlier release could not read the outbox.
+func (s *Server) keepSingly(kept outbox.Put, batch queue.Command) error {
+	var jobs []outbox.Job
+	for _, value := range batch.Values() {
+		single := batch
+		single.Value = value
+		single.More = nil
+		command, err := single.Encode()
+		if err != nil {
+			return err
+		}
+		jobs = append(jobs, outbox.Job{Queue: batch.Queue, Command: command})
+	}
+	jobs[0].Key = kept.Key
+	kept.Job = jobs[0]
+	kept.Later = jobs[1:]
+	return s.keepInOutbox(kept)
 }
 
 // checkKeyIsNotKept refuses a plain put whose key the outbox has accepted, because the cluster may never learn that key.

@@ -135,7 +135,7 @@ func TestGreedyQueuesLeaveRoom(t *testing.T) {
 	for i := range 300 {
 		for _, size := range []int{60_000, 1000, 1} {
 			j := Job{Queue: fmt.Sprint("q", i), Command: make([]byte, size), Number: 1}
-			for admits(lines, j, greedy) {
+			for admits(lines, &Put{Job: j, User: greedy}) {
 				lines[j.Queue] = lineOf(lines, j.Queue, greedy).with(j)
 			}
 		}
@@ -143,7 +143,7 @@ func TestGreedyQueuesLeaveRoom(t *testing.T) {
 	if lines["q0"].Bytes > MaxBytes/2 || lines["q1"].Bytes < MaxBytes/5 {
 		t.Errorf("the first two queues have %d and %d bytes", lines["q0"].Bytes, lines["q1"].Bytes)
 	}
-	if !admits(lines, Job{Queue: "alarm", Command: make([]byte, 50)}, []string{"small"}) {
+	if !admits(lines, &Put{Job: Job{Queue: "alarm", Command: make([]byte, 50)}, User: []string{"small"}}) {
 		t.Error("a small user finds no room")
 	}
 }

@@ -18,10 +18,27 @@ const (
 // Put is a job with what is known of its caller.
 type Put struct {
 	Job
-	User []string
+	Later []Job // of the same queue; they are kept with Job or not at all
+	User  []string
 	// Repeatable means that the caller knows Job.Key, and has claimed it. Sum then tells this put from others.
 	Repeatable bool
 	Sum        uint32
+}
+
+func (p *Put) jobs() []*Job {
+	all := []*Job{&p.Job}
+	for i := range p.Later {
+		all = append(all, &p.Later[i])
+	}
+	return all
+}
+
+// addTo appends the jobs, which have their numbers, to their line.
+func (p *Put) addTo(l Line) Line {
+	for _, j := range p.jobs() {
+		l = l.with(*j)
+	}
+	return l
 }
 
 // arrival is a Put on its way to the card. The holder of Box.writing sets err.
@@ -56,15 +73,18 @@ func (b *Box) admitArrivals() (admitted []*arrival) {
 	lines := maps.Clone(b.lines)
 	for _, a := range b.arrivals {
 		a.done = true
-		if !admits(lines, a.Job, a.User) {
+		if !admits(lines, &a.Put) {
 			a.err = ErrFull
 			b.refusal = Refusal{a.Queue, a.err}
 			continue
 		}
 		l := lineOf(lines, a.Queue, a.User)
-		a.Series = l.series
-		a.Number = l.nextNumber()
-		lines[a.Queue] = l.with(a.Job)
+		first := l.nextNumber()
+		for i, j := range a.jobs() {
+			j.Series = l.series
+			j.Number = first + uint64(i)
+		}
+		lines[a.Queue] = a.addTo(l)
 		admitted = append(admitted, a)
 	}
 	b.arrivals = nil
@@ -79,7 +99,7 @@ func (b *Box) store(admitted []*arrival) {
 	var forgotten []digest
 	err := b.commit(func(in buckets, lines map[string]Line) (err error) {
 		for _, a := range admitted {
-			lines[a.Queue] = lineOf(lines, a.Queue, a.User).with(a.Job)
+			lines[a.Queue] = a.addTo(lineOf(lines, a.Queue, a.User))
 		}
 		forgotten, err = writeJobs(in, admitted, b.lastReceipt)
 		return err
@@ -101,7 +121,7 @@ func (b *Box) store(admitted []*arrival) {
 			l.series = a.Series
 			b.Begun.Wake()
 		}
-		b.lines[a.Queue] = l.with(a.Job)
+		b.lines[a.Queue] = a.addTo(l)
 		if a.Repeatable {
 			b.receipts[digestOf(a.Key)] = a.Sum
 			b.lastReceipt++
@@ -116,8 +136,10 @@ func (b *Box) store(admitted []*arrival) {
 func writeJobs(in buckets, jobs []*arrival, lastReceipt uint64) (forgotten []digest, err error) {
 	keys := in[keysBucket]
 	for _, a := range jobs {
-		if err := put(in[jobsBucket], jobKey(a.Queue, a.Number), a.Job); err != nil {
-			return nil, err
+		for _, j := range a.jobs() {
+			if err := put(in[jobsBucket], jobKey(j.Queue, j.Number), *j); err != nil {
+				return nil, err
+			}
 		}
 		if !a.Repeatable {
 			continue

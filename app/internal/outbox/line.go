@@ -61,8 +61,10 @@ func (l Line) with(j Job) Line {
 	return l
 }
 
-// admits reports whether a job finds room beside these lines.
-func admits(lines map[string]Line, j Job, user []string) bool {
+// admits reports whether a put finds room beside these lines.
+func admits(lines map[string]Line, p *Put) bool {
+	user := p.User
+	cost := p.addTo(Line{}).Bytes
 	free := MaxBytes
 	begun := make([]int, len(user)) // the lines of the user, and of each group around it
 	for _, l := range lines {
@@ -73,9 +75,9 @@ func admits(lines map[string]Line, j Job, user []string) bool {
 			}
 		}
 	}
-	own, exists := lines[j.Queue]
+	own, exists := lines[p.Queue]
 	if !exists && !fair.Queues.Admits(queue.MaxQueues-len(lines), 1, begun...) {
 		return false
 	}
-	return halves.Admits(free, j.cost(), own.Bytes) && fair.JobBytes.Admits(free, j.cost(), own.Bytes)
+	return halves.Admits(free, cost, own.Bytes) && fair.JobBytes.Admits(free, cost, own.Bytes)
 }
