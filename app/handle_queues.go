@@ -137,6 +137,11 @@ func changeJobs(kind queue.Kind) handler {
 		if byID == byState || (byID && id == 0) {
 			return nil, badRequest("give either the id of a job, or a state, such as state=failed")
 		}
+		if kind == queue.Retry && state == queue.Failed {
+			if err := s.protectDeadlines(ctx, req.name); err != nil {
+				return nil, err
+			}
+		}
 		count, err := s.changeInBatches(ctx, *req, queue.Command{Kind: kind, ID: id, Last: id, State: state})
 		switch {
 		case err != nil:
@@ -148,6 +153,23 @@ func changeJobs(kind queue.Kind) handler {
 		}
 		return nil, fail(http.StatusNotFound, api.CodeNotFound, "the queue %s has no job %d", req.name, id)
 	}
+}
+
+// protectDeadlines refuses a retry of all failed jobs while the rules of an earlier release would lift a deadline.
+func (s *Server) protectDeadlines(ctx context.Context, name string) error {
+	if s.Locks.State().Level() >= lock.LevelBatches {
+		return nil
+	}
+	if err := s.Node.Barrier(ctx); err != nil {
+		return readFailure(err)
+	}
+	if !s.Queues.HasFailedWithDeadline(name) {
+		return nil
+	}
+	if err := s.useLevel(ctx, lock.LevelBatches); err != nil {
+		return fmt.Errorf("a retry of all failed jobs would also run those that are too late, so retry them by their IDs: %w", err)
+	}
+	return nil
 }
 
 // changeInBatches derives the idempotency key of each batch from the one before. So a repeated call goes on where
@@ -203,7 +225,7 @@ func queueRefusal(c queue.Command, outcome queue.Outcome) error {
 		return nil
 	case queue.Full:
 		return fail(http.StatusInsufficientStorage, api.CodeQueueFull,
-			"nothing was stored, because the queue %s would exceed its share of the room that other queues and keys leave; start workers, or remove jobs or keys; edgeraft status shows what takes the room", c.Queue)
+			"nothing was stored, because the queue %s gets no more room in the shared state; edgeraft status shows what takes that room, and how to free it", c.Queue)
 	case queue.TooMany:
 		return fail(http.StatusInsufficientStorage, api.CodeQueueFull,
 			"nothing was stored, because about %d queues have jobs, and %v; see edgeraft queue list", queue.MaxQueues, fair.ErrNoRoom)

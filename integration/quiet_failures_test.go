@@ -29,7 +29,7 @@ func TestQuietFailuresAreFindings(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	a.awaitFinding("state_full", "15 MiB of 16 MiB")
+	a.awaitFinding("state_full", "of its 16 MiB are taken")
 }
 
 func TestSmallMTUIsAFinding(t *testing.T) {

@@ -90,8 +90,12 @@ func TestLevelOfBatchesWaitsUntilNoMemberCanBeRelease6(t *testing.T) {
 	one.awaitCLI("queue", "put", "--idempotency-key", "first", "--within", "1h", testQueue, "bed 1")
 	one.awaitFinding("older_rules", "Upgrade "+old.name())
 	one.fails(restore, exitNo, api.CodeUpgradeNeeded, old.name())
+	one.must("queue", "put", "--within", "1ms", testQueue, "too late")
+	two.sendsLines(numbers(1, 3), "queue", "put", "--outbox", testQueue)
+	one.awaitQueue(api.Queue{Waiting: 4, Failed: 1})
+	one.fails([]string{"queue", "retry", testQueue}, exitNo, api.CodeUpgradeNeeded, "by their IDs")
 	two.restartWith(lab.SixthRelease)
-	two.awaitQueue(api.Queue{Waiting: 1})
+	two.awaitQueue(api.Queue{Waiting: 4, Failed: 1})
 
 	two.upgrade()
 	old.upgrade()

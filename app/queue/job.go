@@ -112,7 +112,10 @@ func (j Job) failed(next State, reason string) Job {
 	return j
 }
 
-// isLate reports whether cluster time proves that the deadline has passed.
-func (j Job) isLate(now raft.Time) bool { return j.Within != 0 && j.Since+j.Within <= now }
+// isLate reports whether cluster time proves that the deadline has passed, or an agent has set the job aside for it.
+func (j Job) isLate(now raft.Time) bool {
+	hasExpired := j.State == Failed && j.Failures < j.MaxFailures
+	return j.Within != 0 && (hasExpired || j.Since+j.Within <= now)
+}
 
 func (j Job) pause() raft.Time { return firstPause << min(j.Failures, maxDoublings) }

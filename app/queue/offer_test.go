@@ -136,13 +136,16 @@ func TestOnlyARetryByIDLiftsADeadline(t *testing.T) {
 	late := d.putWith("late", Command{Within: 2000})
 	d.now += 2000
 	d.putWith("in time", Command{Within: 2000, Attempts: 1})
-	d.end(Fail, d.take(d.session()))
+	d.putWith("unknown", Command{Within: 60_000})
+	h := d.session()
+	d.end(Fail, d.take(h))
+	d.end(Expire, d.take(h))
 	d.equal(d.do(Command{Kind: Retry, State: Failed}).Count, uint64(1))
-	d.has("late failed 0", "in time waiting 1")
+	d.has("late failed 0", "in time waiting 1", "unknown failed 1")
 	d.do(Command{Kind: Retry, ID: late.ID, Last: late.ID})
 	d.now += 2000
 	d.do(Command{Kind: Advance})
-	d.has("late waiting 0", "in time failed 1")
+	d.has("late waiting 0", "in time failed 1", "unknown failed 1")
 }
 
 func TestReserveOfQueuesComesOnTop(t *testing.T) {

@@ -139,7 +139,7 @@ var cases = []struct {
 		f.Status.Objects = []api.Object{{Name: "bank", Version: 2, LimitBytes: 4 << 20}}
 		f.UnsavedVersionFor = map[string]time.Duration{"bank": time.Minute}
 	}), "version 2 of the object bank"},
-	{"state_full", facts(status(func(s *api.Status) { s.State = api.State{Bytes: 15 << 20, LimitBytes: 16 << 20} })), "15 MiB of 16 MiB"},
+	{"state_full", facts(status(func(s *api.Status) { s.State = api.State{Bytes: 15 << 20, LimitBytes: 16 << 20} })), "of its 16 MiB are taken"},
 	{"idempotency_full", facts(func(f *Facts) { f.KeysRefusedFor = 90 * time.Second }), "room again in 1m30s"},
 	{"queue_failed", facts(func(f *Facts) { f.Status.Queues = []api.Queue{{Name: "water", Failed: 1}} }), "water has set jobs aside"},
 	{"queue_full", facts(func(f *Facts) { f.Status.Queues = []api.Queue{{Name: "water", Full: true}} }), "water is full"},

@@ -91,7 +91,7 @@ func queueFailed(f *Facts) (all []found) {
 		all = append(all, found{
 			subject: q.Name,
 			text:    fmt.Sprintf("The queue %s has set jobs aside.", q.Name),
-			detail:  fmt.Sprintf("Jobs that kept failing or were too late: %d. They stay until you type edgeraft queue retry or edgeraft queue drop.", q.Failed),
+			detail:  fmt.Sprintf("Jobs that kept failing or were too late: %d. They stay until you type edgeraft queue retry, with the ID for a late one, or edgeraft queue drop.", q.Failed),
 			next:    format.Command("edgeraft queue list %s failed", q.Name),
 		})
 	}

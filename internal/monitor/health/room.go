@@ -74,7 +74,7 @@ func stateFull(f *Facts) []found {
 			x.also = append(x.also, api.Step{Text: "The " + u.name + " count, too:", Command: u.command})
 		}
 	}
-	x.detail = fmt.Sprintf("It is %d %% full, with %s of %s: %s. Queue jobs are refused first, and at the limit also values and files.",
-		s.Bytes*100/s.LimitBytes, format.Size(s.Bytes), format.Size(s.LimitBytes), strings.Join(sizes, ", "))
+	x.detail = fmt.Sprintf("%d %% of its %s are taken: %s. Queue jobs are refused first, and at the limit also values and files.",
+		s.Bytes*100/s.LimitBytes, format.Size(s.LimitBytes), strings.Join(sizes, ", "))
 	return []found{x}
 }
