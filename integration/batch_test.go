@@ -137,6 +137,12 @@ func TestBadJobInABatch(t *testing.T) {
 	awaitOutput(t, worker, `"value_base64":"/w=="}`)
 	a.awaitQueue(api.Queue{Failed: 1})
 	a.answersWith("queue list water failed", "bad", "exit code 7")
+	worker.Terminate(time.Minute)
+
+	a.sendsLines(numbers(1, 3), "queue", "put", testQueue)
+	worker = a.work(`read -r first; echo "$first"`, "--batch", "10")
+	awaitOutput(t, worker, "has read only")
+	awaitOutput(t, worker, `"value":"3"}`)
 }
 
 func TestReleasedWatchResumesAmongBatches(t *testing.T) {

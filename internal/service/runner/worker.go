@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"syscall"
 	"time"
@@ -70,7 +71,23 @@ func (w Worker) attempt(ctx context.Context, t task) error {
 	}
 	defer reapGroup(p.guard.Process.Pid)
 	exit := awaitExit(ctx, p, t.deadline)
-	return w.result(exit, context.Cause(ctx))
+	if err := w.result(exit, context.Cause(ctx)); err != nil || t.jobs == 1 {
+		return err
+	}
+	return checkReadWhole(input, len(t.input))
+}
+
+// checkReadWhole fails if a command has stopped within its input, as one for a single job does. A command that opens
+// /dev/stdin anew leaves the offset at 0, which therefore tells nothing.
+func checkReadWhole(input *os.File, size int) error {
+	offset, err := input.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return fmt.Errorf("find out how far the command has read: %w", err)
+	}
+	if offset > 0 && offset < int64(size) {
+		return fmt.Errorf("the command has read only %d of %d bytes, so the jobs come again one by one", offset, size)
+	}
+	return nil
 }
 
 // result does not trust the exit code of a command that was stopped. Many programs answer SIGTERM with 0.
