@@ -134,7 +134,7 @@ func (b *backlog[T]) read(from uint64) (batch[T], error) {
 
 func compacted(from, floor uint64) error {
 	f := fail(http.StatusGone, api.CodeCompacted,
-		"the changes from index %d on are not kept any more, or a restore has replaced them; those from index %d on are; read the present keys anew, or use a queue for commands that must arrive", from, floor)
+		"the changes from index %d on are not kept any more, because the reader was away or too slow, or a restore has replaced them; those from index %d on are; read the present keys anew, or use a queue for commands that must arrive", from, floor)
 	f.ResumeFrom = floor
 	return f
 }

@@ -20,10 +20,14 @@ const (
 	// After a signal, the producer gets lastLinesTime to write its last lines, and they get lastCommitTime.
 	lastLinesTime  = time.Second
 	lastCommitTime = 5 * time.Second
+	// signalLag is how much later than its producer this command may get the signal that ends both.
+	signalLag = 100 * time.Millisecond
 	// The pause while there is no room doubles from firstRoomPause up to lastRoomPause.
 	firstRoomPause = 100 * time.Millisecond
 	lastRoomPause  = time.Second
 )
+
+var errInterrupted = errors.New("interrupted before the end of the input")
 
 const linesHelp = "With --lines it sends each line of standard input, in order and in batches, and at the end prints how many it has\n" +
 	"sent. It removes LF or CRLF, and skips empty lines. After an error it says how many lines are committed."
@@ -43,7 +47,7 @@ type lineSender struct {
 
 	most   int   // lines in a batch
 	sent   int64 // lines that were not empty
-	done   int64 // the number of the last of those
+	done   int64 // lines of the input that need no sending any more
 	unsure int64 // the number of the last line that may be committed
 }
 
@@ -65,12 +69,23 @@ func (inv *invocation) sendLines(ctx context.Context, values []string, key *keye
 		return inv.show(map[string]int64{"lines": s.sent}, func() { inv.say("%d", s.sent) })
 	}
 	fail(inv.stderr, inv.command, err)
-	if s.unsure > s.done {
-		inv.note("the first %d lines are %s; the next %d may be, and the others are not", s.done, stored, s.unsure-s.done)
-	} else {
-		inv.note("the first %d lines are %s, and the others are not", s.done, stored)
-	}
+	inv.note("%s", s.account(stored))
 	return errSilentNo
+}
+
+// account says what has become of the lines of the input.
+func (s *lineSender) account(stored string) string {
+	text := fmt.Sprintf("the first %d lines are %s", s.done, stored)
+	switch s.done {
+	case 0:
+		text = "0 lines are " + stored
+	case 1:
+		text = "1 line is " + stored
+	}
+	if s.unsure > s.done {
+		return fmt.Sprintf("%s; the next %d may be, and no others are", text, s.unsure-s.done)
+	}
+	return text
 }
 
 func (s *lineSender) run(ctx context.Context) error {
@@ -78,20 +93,30 @@ func (s *lineSender) run(ctx context.Context) error {
 	defer stopReading()
 	sending, stopSending := outlast(reading, lastCommitTime)
 	defer stopSending()
+	// A wrong socket is an error at once. An agent that has answered is waited for, because it may only restart.
+	if _, err := call(ctx, s.inv, (*client.Client).Status); errors.Is(err, client.ErrUnreachable) {
+		return err
+	}
 	input := lines.NewReader(s.inv.stdin, linesBytes, maxInput)
 	for reading.Err() == nil {
 		arrived, err := awaitLines(reading, input)
-		if errors.Is(err, io.EOF) {
+		switch {
+		case errors.Is(err, io.EOF):
 			return nil
-		}
-		if err != nil {
+		case errors.Is(err, context.Canceled):
+			return errInterrupted
+		case err != nil:
 			return fmt.Errorf("read standard input: %w", err)
+		case arrived[0].Unended && !clock.Sleep(ctx, signalLag):
+			return fmt.Errorf("%w; line %d has no line end, so the signal may have cut it off", errInterrupted, arrived[0].Number)
+		case arrived[0].Unended:
+			s.inv.note("line %d has no line end, and is sent as it is", arrived[0].Number)
 		}
 		if err := s.sendAll(sending, arrived); err != nil {
 			return err
 		}
 	}
-	return fmt.Errorf("read standard input: %w", reading.Err())
+	return errInterrupted
 }
 
 // outlast returns a context that ends some time after ctx.
@@ -124,6 +149,7 @@ func (s *lineSender) sendAll(ctx context.Context, rest []lines.Line) error {
 	for len(rest) > 0 {
 		values := firstValues(rest, s.most)
 		last := rest[len(values)-1].Number
+		s.done = rest[0].Number - 1
 		err := s.sendPatiently(ctx, values, read)
 		switch code := client.Code(err); {
 		case err == nil:
@@ -135,6 +161,9 @@ func (s *lineSender) sendAll(ctx context.Context, rest []lines.Line) error {
 		case code == api.CodeUpgradeNeeded && len(values) > 1:
 			s.inv.note("sending the lines one by one, because the cluster takes no batches yet: %v", err)
 			s.most = 1
+		case code == api.CodeOutcomeUnknown: // the agent's advice is about a key that the user does not have
+			s.unsure = last
+			return fmt.Errorf("send line %d: the cluster has not confirmed it in time; see edgeraft status (%s)", rest[0].Number, code)
 		default:
 			if mayHaveApplied(err) {
 				s.unsure = last
@@ -165,7 +194,7 @@ func (s *lineSender) sendPatiently(ctx context.Context, values [][]byte, read ti
 	for pause := firstRoomPause; ; pause = min(2*pause, lastRoomPause) {
 		err := s.send(ctx, s.agent, values, read)
 		isFull := client.Code(err) == api.CodeQueueFull || client.Code(err) == api.CodeOutboxFull
-		restarts := s.sent > 0 && errors.Is(err, client.ErrUnreachable)
+		restarts := errors.Is(err, client.ErrUnreachable)
 		deadline, _ := ctx.Deadline()
 		hasTime := time.Until(deadline) > pause+lastRoomPause // a try that is cut short has an unknown outcome
 		if !(isFull || restarts) || !hasTime || !clock.Sleep(ctx, pause) {
@@ -176,7 +205,7 @@ func (s *lineSender) sendPatiently(ctx context.Context, values [][]byte, read ti
 
 func mayHaveApplied(err error) bool {
 	switch client.Code(err) {
-	case api.CodeOutcomeUnknown, api.CodeKeyForgotten, api.CodeInternal:
+	case api.CodeKeyForgotten, api.CodeInternal:
 		return true
 	}
 	return errors.Is(err, client.ErrInterrupted)

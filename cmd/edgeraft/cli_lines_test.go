@@ -1,7 +1,10 @@
 package main
 
 import (
+	"context"
+	"io"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -20,17 +23,19 @@ func TestLines(t *testing.T) {
 		code        int
 		output      string
 	}{
-		"line ends":     {"propose --lines", "a\r\n\nb", []string{ok, ok}, []string{"a", "b"}, 0, "2\n"},
-		"one batch":     {put + " --json", "a\nb\nc\n", []string{ok}, []string{"a b c"}, 0, `{"lines":3}`},
-		"no input":      {put, "", nil, nil, 0, "0\n"},
-		"a full queue":  {"queue put --lines q", "a\nb\n", []string{refusalOf("queue_full"), ok}, []string{"a b", "a b"}, 0, "2\n"},
-		"a full outbox": {put + " --timeout 1s", "a\n", []string{refusalOf("outbox_full")}, []string{"a"}, 1, "the first 0 lines are committed or in the outbox, and the others are not"},
+		"line ends":        {"propose --lines", "a\r\n\nb", []string{ok, ok}, []string{"a", "b"}, 0, "2\n"},
+		"one batch":        {put + " --json", "a\nb\nc\n", []string{ok}, []string{"a b c"}, 0, `{"lines":3}`},
+		"no last line end": {"propose --lines", "a", []string{ok}, []string{"a"}, 0, "line 1 has no line end"},
+		"into the outbox":  {put, "a\n", []string{`{"outbox":true}`}, []string{"a"}, 0, "go into the outbox"},
+		"no input":         {put, "", nil, nil, 0, "0\n"},
+		"a full queue":     {"queue put --lines q", "a\nb\n", []string{refusalOf("queue_full"), ok}, []string{"a b", "a b"}, 0, "2\n"},
+		"a full outbox":    {put + " --timeout 1s", "a\n", []string{refusalOf("outbox_full")}, []string{"a"}, 1, "0 lines are committed or in the outbox"},
 		"an older cluster": {
 			"propose --lines", "a\nb\n", []string{refusalOf("upgrade_needed"), ok, ok}, []string{"a b", "a", "b"}, 0, "one by one",
 		},
 		"a line beyond the agent's limit": {
-			"propose --lines", "a\n\nb\nlong\nd\n", []string{refusalOf("too_large"), ok, refusalOf("too_large"), refusalOf("too_large")},
-			[]string{"a b long d", "a b", "long d", "long"}, 1, "send line 4: no (too_large)\nedgeraft propose: the first 3 lines are committed, and",
+			"propose --lines", "a\nb\n\nlong\nd\n", []string{refusalOf("too_large"), ok, refusalOf("too_large"), refusalOf("too_large")},
+			[]string{"a b long d", "a b", "long d", "long"}, 1, "send line 4: no (too_large)\nedgeraft propose: the first 3 lines are committed\n",
 		},
 		"a line beyond any limit": {"propose --lines", "a\n" + strings.Repeat("x", maxInput+1), []string{ok}, []string{"a"}, 1, "line 2: the line is too long"},
 		"an unknown outcome":      {"propose --lines", "a\nb\n", []string{refusalOf("key_forgotten")}, []string{"a b"}, 1, "the next 2 may be"},
@@ -59,5 +64,36 @@ func TestLines(t *testing.T) {
 				t.Errorf("%+v after the batches %q", got, batches)
 			}
 		})
+	}
+}
+
+// readFunc is an input that does something at each read.
+type readFunc func() (int, error)
+
+func (f readFunc) Read([]byte) (int, error) { return f() }
+
+func TestLinesWithoutAnAgentReadNothing(t *testing.T) {
+	input := readFunc(func() (int, error) {
+		t.Error("it reads")
+		return 0, io.EOF
+	})
+	env := []string{"EDGERAFT_SOCKET=" + t.TempDir() + "/none", "EDGERAFT_CONFIG=" + os.DevNull}
+	if code := run(t.Context(), []string{"propose", "--lines"}, input, io.Discard, io.Discard, env); code != exitNo {
+		t.Errorf("exit code %d", code)
+	}
+}
+
+func TestLineThatASignalHasCutOffIsNotSent(t *testing.T) {
+	a := serveFake(t, "", answers(map[string]string{"GET /v1/status": status, "POST /v1/propose/batch": `{"index":7}`}))
+	ctx, signal := context.WithCancel(t.Context())
+	defer signal()
+	input := io.MultiReader(strings.NewReader("21.5\n21"), readFunc(func() (int, error) {
+		signal()
+		return 0, io.EOF
+	}))
+	var stderr strings.Builder
+	code := run(ctx, []string{"propose", "--lines"}, input, io.Discard, &stderr, []string{"EDGERAFT_SOCKET=" + a.socket, "EDGERAFT_CONFIG=" + os.DevNull})
+	if sent := strings.Join(a.seen(), "\n"); code != exitNo || strings.Contains(sent, `"21"`) || !strings.Contains(stderr.String(), "1 line is committed") {
+		t.Errorf("exit code %d and %q after %s", code, &stderr, sent)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -102,10 +103,14 @@ func (inv *invocation) putLines(ctx context.Context, key *keyed, opts client.Job
 	if viaOutbox {
 		stored = "committed or in the outbox"
 	}
+	noteOutbox := sync.OnceFunc(func() { inv.note("some lines go into the outbox; this device forwards them when it can") })
 	return inv.sendLines(ctx, inv.args[1:], key, stored, func(ctx context.Context, agent *client.Client, values [][]byte, read time.Time) error {
 		opts.Since = read
 		if viaOutbox {
-			_, err := agent.PutJobsViaOutbox(ctx, name, values, opts)
+			queued, err := agent.PutJobsViaOutbox(ctx, name, values, opts)
+			if queued.Outbox {
+				noteOutbox()
+			}
 			return err
 		}
 		return agent.Retry(ctx, client.Key{}, func(ctx context.Context, keyed *client.Client) error {

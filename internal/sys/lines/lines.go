@@ -18,6 +18,8 @@ var ErrTooLong = errors.New("the line is too long")
 type Line struct {
 	Number int64  // from 1 on; empty lines count
 	Text   []byte // without its LF or CRLF
+	// Unended means that the input has ended in place of a line end. Next returns such a line alone.
+	Unended bool
 }
 
 // Reader is for one goroutine.
@@ -42,13 +44,13 @@ func (r *Reader) Next() (lines []Line, err error) {
 	for {
 		text, rest, hasEnd := bytes.Cut(r.pending, []byte("\n"))
 		text = bytes.TrimSuffix(text, []byte("\r"))
-		isLast := errors.Is(r.ended, io.EOF) && len(r.pending) > 0
+		isLast := errors.Is(r.ended, io.EOF) && len(r.pending) > 0 && len(lines) == 0
 		switch fits := len(text) <= r.limit; {
 		case fits && (hasEnd || isLast):
 			r.pending = rest
 			r.count++
 			if len(text) > 0 {
-				lines = append(lines, Line{r.count, text})
+				lines = append(lines, Line{Number: r.count, Text: text, Unended: !hasEnd})
 			}
 		case len(lines) > 0:
 			return lines, nil
