@@ -17,7 +17,7 @@ const (
 )
 
 // measureStream sends so many readings that the wear includes snapshots, and a leak would show. The cards are quick,
-// because a million readings would take minutes on slow ones.
+// because a million readings would take minutes on slow ones. The producer never waits, so it fills the queue and the outbox.
 func measureStream(b *testing.B) {
 	s, cards := foundOnCountingCards(b)
 	total := *streamReadings
@@ -40,7 +40,7 @@ func measureStream(b *testing.B) {
 	written := cards.written(func() {
 		speed.add(total, func() {
 			finish := s.startBatchWorker(s.batchWorker())
-			s.feed(s.putLines("--outbox"), s.jobs, s.paced(more))
+			s.feed(s.putLines("--outbox"), s.jobs, more)
 			finish()
 		})
 	})
