@@ -121,6 +121,9 @@ func endAttempt(kind queue.Kind) handler {
 	return func(s *Server, ctx context.Context, req *request) (any, error) {
 		c := queue.Command{Kind: kind}
 		c.ID, c.Receipt = req.attempt()
+		if last, given := req.uint("last"); given && last > c.ID {
+			c.Last = last
+		}
 		c.Reason = strings.ToValidUTF8(string(req.body[:min(len(req.body), queue.MaxReasonBytes)]), "")
 		unstarted := req.query["started"] != "" && !req.flag("started")
 		if req.invalid != nil {

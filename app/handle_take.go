@@ -124,6 +124,9 @@ func (s *Server) describeTaken(jobs []queue.Job) []api.Job {
 		taken[i] = s.describeJob(j)
 		taken[i].Receipt = uint64(j.Receipt)
 	}
+	if len(jobs) > 1 {
+		taken[0].Last = jobs[len(jobs)-1].ID
+	}
 	return taken
 }
 

@@ -188,7 +188,7 @@ var queueCalls = map[string][]endpoint{
 	"take":   {{method: http.MethodPost, params: []string{"lock", "token", "wait", "batch", "timeout"}, lane: streamLane, right: named(access.Queue), serve: onQueue((*Server).takeJob)}},
 	"begin":  {{method: http.MethodPost, params: []string{"id", "receipt", "timeout"}, right: named(access.Queue), serve: onQueue((*Server).beginJob)}},
 	"watch":  {{method: http.MethodPost, params: []string{"id", "receipt", "wait", "timeout"}, lane: streamLane, right: named(access.Queue), serve: onQueue((*Server).watchJob)}},
-	"done":   {{method: http.MethodPost, params: []string{"id", "receipt", "timeout"}, right: named(access.Queue), serve: onQueue(endAttempt(queue.Done))}},
+	"done":   {{method: http.MethodPost, params: []string{"id", "receipt", "last", "timeout"}, right: named(access.Queue), serve: onQueue(endAttempt(queue.Done))}},
 	"fail":   {{method: http.MethodPost, params: []string{"id", "receipt", "timeout"}, body: smallBody, right: named(access.Queue), serve: onQueue(endAttempt(queue.Fail))}},
 	"return": {{method: http.MethodPost, params: []string{"id", "receipt", "started", "timeout"}, right: named(access.Queue), serve: onQueue(endAttempt(queue.Return))}},
 	"retry":  {{method: http.MethodPost, params: []string{"id", "state", "timeout"}, keyed: true, right: named(access.Queue), serve: onQueue(changeJobs(queue.Retry))}},

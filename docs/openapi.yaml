@@ -528,6 +528,10 @@ paths:
       parameters:
         - $ref: "#/components/parameters/jobID"
         - $ref: "#/components/parameters/receipt"
+        - name: last
+          in: query
+          description: The field `last` of a batch's first job. Without it, a report after the end of the lock counts only for that job.
+          schema: {type: integer, format: int64}
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
@@ -1303,6 +1307,7 @@ components:
         value_base64: {type: string, format: byte}
         attempts: {type: integer, format: int64, description: How often it was handed out.}
         receipt: {type: integer, format: int64, description: Names this attempt. Only /take gives it.}
+        last: {type: integer, format: int64, description: "In the first job of a batch, the ID of the last. Give it back with `done`."}
         device: {type: string, description: The ID of the device of the last attempt.}
         error: {type: string, description: The reason of the last failure.}
         ordered: {type: boolean}

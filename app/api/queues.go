@@ -54,6 +54,7 @@ type Job struct {
 	Bytes
 	Attempts int    `json:"attempts"`          // how often it was handed out
 	Receipt  uint64 `json:"receipt,omitempty"` // names this attempt; only its worker gets it
+	Last     uint64 `json:"last,omitempty"`    // in the first job of a batch: the ID of the last, for done
 	Device   string `json:"device,omitempty"`  // the ID of the device of the last attempt
 	Error    string `json:"error,omitempty"`   // why the last failed attempt has failed
 

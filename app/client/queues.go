@@ -98,7 +98,12 @@ func (c *Client) TakeJob(ctx context.Context, queue, lock string, token uint64, 
 // FinishJob removes a job of TakeJob. It may be repeated, like FailJob and ReturnJob. If the job has been handed
 // out again, the error has the code api.CodeJobLost.
 func (c *Client) FinishJob(ctx context.Context, job api.Job) error {
-	return c.endAttempt(ctx, job, "done", "")
+	r := attemptCall(job, "done")
+	if job.Last != 0 {
+		r.query.Set("last", strconv.FormatUint(job.Last, 10))
+	}
+	_, _, err := c.read(ctx, r)
+	return err
 }
 
 // FailJob has a job tried again after a pause, or set aside after its last attempt.

@@ -20,6 +20,9 @@ const (
 func (a *App) endAttempt(c Command, e raft.Entry) Result {
 	now := e.Time
 	j, there := a.jobs.job(c.Queue, c.ID)
+	if runs := j.State == Running && j.Receipt == c.Receipt; c.finishesBatch() && !runs {
+		return a.finishLate(c)
+	}
 	if !there {
 		return Result{} // a repetition, or another worker has done it
 	}
@@ -64,9 +67,7 @@ func (a *App) endAttempt(c Command, e raft.Entry) Result {
 func (a *App) endLate(c Command, j Job) {
 	switch {
 	case c.Kind == Done:
-		for _, done := range a.formerBatch(j) {
-			a.jobs.remove(done)
-		}
+		a.jobs.remove(j)
 	case c.Unstarted && j.State == Failed:
 		// The worker was alive with the job in hand, but knows better. A job that is late is set aside again.
 		j.Failures = min(j.Failures, j.MaxFailures-1)

@@ -9,11 +9,6 @@ func (j Job) comesAlone() bool {
 	return j.Attempts > 0 || hasStrictOption
 }
 
-// sharesAttempt goes by more than the receipt, because a restored job may have one from another log.
-func (j Job) sharesAttempt(other Job) bool {
-	return j.Receipt == other.Receipt && j.Token == other.Token && j.Worker == other.Worker
-}
-
 // gather returns the job of an open offer, and those that may go with it. Each is the one that the worker would get
 // next if it took them one by one. The caller of each method in this file holds mu.
 func (a *App) gather(w worker, o offer, most int) []Job {
@@ -47,17 +42,24 @@ func (a *App) breakUp(batch []Job) {
 	a.jobs.storeOld(batch[0].Queue, batch)
 }
 
-// formerBatch returns a job that is not running, and the waiting ones that have shared its last attempt.
-func (a *App) formerBatch(first Job) []Job {
-	ready := a.jobs.queues[first.Queue].ready
-	after := ready[ready.before(place{first.turn().rank, first.ID + 1}):]
-	batch := []Job{first}
-	for _, j := range a.jobs.at(first.Queue, after[:min(len(after), MaxBatchJobs)]...) {
-		if j.sharesAttempt(first) {
-			batch = append(batch, j)
+// finishLate applies the Done of a batch that is repeated, or comes after the end of its worker's lock. It succeeds only
+// if no job of the batch can run again. The first job alone does not tell that, because another worker may have done it.
+func (a *App) finishLate(c Command) (result Result) {
+	var done []Job
+	for j := range a.jobs.from(c.Queue, c.ID) {
+		if j.ID > c.Last {
+			break
+		}
+		if j.Receipt == c.Receipt {
+			done = append(done, j)
+		} else if j.Receipt > c.Receipt {
+			result.Outcome = JobLost
 		}
 	}
-	return batch
+	for _, j := range done {
+		a.jobs.remove(j)
+	}
+	return result
 }
 
 // handOutRest begins a new attempt at what a Drop has left of a worker's batch. The worker thus learns that it must

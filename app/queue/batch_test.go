@@ -114,8 +114,22 @@ func TestLateDoneCountsForTheWholeBatch(t *testing.T) {
 	d.alive(one)
 	d.takesBatch(two, 2, "c d")
 	d.apply(lock.Release(1, one, two))
-	d.equal(d.end(Done, first), OK)
+	for range 2 {
+		d.equal(d.do(Command{Kind: Done, ID: first.ID, Last: first.ID + 1, Receipt: first.Receipt}).Outcome, OK)
+	}
 	d.has("c waiting 1", "d waiting 1", "e waiting 0")
+}
+
+func TestLateDoneFailsWhileAnotherWorkerHasAJobOfTheBatch(t *testing.T) {
+	d := newestDevice(t)
+	d.do(batchOf("a b c"))
+	one, two := d.session(), d.session()
+	first := d.takesBatch(one, 3, "a b c")
+	d.release(one)
+	d.end(Done, d.takesBatch(two, 3, "a"))
+	d.takesBatch(two, 3, "b")
+	d.equal(d.do(Command{Kind: Done, ID: first.ID, Last: first.ID + 2, Receipt: first.Receipt}).Outcome, JobLost)
+	d.has("b running 2")
 }
 
 func TestDropEndsTheAttemptAtABatch(t *testing.T) {

@@ -44,7 +44,7 @@ type Kind uint8
 const (
 	Put    Kind = 1 // Value, More, Attempts
 	Take   Kind = 2 // Lock, Token, Batch
-	Done   Kind = 3 // ID, Receipt
+	Done   Kind = 3 // ID, Receipt; Last for a batch
 	Fail   Kind = 4 // ID, Receipt, Reason
 	Return Kind = 5 // ID, Receipt
 	Retry  Kind = 6 // the jobs from ID to Last in State
@@ -103,7 +103,7 @@ type Sign struct {
 // Level returns the level that the cluster needs for the command.
 func (c Command) Level() int {
 	hasMore := func(put Command) bool { return len(put.More) > 0 }
-	if c.Batch != 0 || hasMore(c) || slices.ContainsFunc(c.Jobs, hasMore) {
+	if c.Batch != 0 || c.finishesBatch() || slices.ContainsFunc(c.Puts(), hasMore) {
 		return lock.LevelBatches
 	}
 	uses := []bool{
@@ -183,6 +183,8 @@ func (c Command) jobCount() (n int) {
 	}
 	return n
 }
+
+func (c Command) finishesBatch() bool { return c.Kind == Done && c.Last != 0 }
 
 func (c Command) endsAttempt() bool {
 	return slices.Contains([]Kind{Done, Fail, Return, Expire}, c.Kind)

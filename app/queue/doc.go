@@ -28,8 +28,9 @@
 // # Batches
 //
 // One Put may store many jobs, and one Take may hand out many (batch.go). The jobs of a take share a receipt, and a
-// report on the first counts for all. A batch that is not done counts against no job and no worker. Only a job that
-// was never handed out joins a batch, so the rules on blame meet each of those jobs alone.
+// report on the first counts for all. Done also names the last, so that it finds them after the end of the lock. A
+// batch that is not done counts against no job and no worker. Only a job that was never handed out joins a batch, so
+// the rules on blame meet each of those jobs alone.
 //
 // # Times
 //

@@ -125,7 +125,7 @@ func (a *App) Attempt(queue string, id uint64, receipt raft.Index) (j Job, isLas
 func (a *App) Batch(j Job) []Job {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return slices.DeleteFunc(a.jobs.heldBy(j.worker()), func(other Job) bool { return !other.sharesAttempt(j) })
+	return slices.DeleteFunc(a.jobs.heldBy(j.worker()), func(other Job) bool { return other.Receipt != j.Receipt })
 }
 
 // HasFailedWithDeadline reports whether a queue has set aside a job that has a deadline.

@@ -186,6 +186,8 @@ class Consumer:
         self._jobs = [taken["job"]] if taken.get("job") else taken.get("jobs") or []
 
     def _report(self, job: dict[str, Any], outcome: str, reason: bytes, **more: str) -> None:
+        if outcome == "done" and "last" in job:
+            more["last"] = job["last"]
         ask(self._agent, "POST", route("queues", self._queue, outcome), {"id": job["id"], "receipt": job["receipt"], **more}, reason)
 
     def _return_unstarted(self, job: dict[str, Any]) -> None:

@@ -176,7 +176,11 @@ func (p *queueWorker) work() {
 		p.verdict = queue.Done
 		p.eachRecord(func(r *jobRecord) { r.worked = true })
 	}
-	p.change(queue.Command{Kind: p.verdict, ID: p.jobs[0].ID, Receipt: p.jobs[0].Receipt}, func(r queue.Result) {
+	report := queue.Command{Kind: p.verdict, ID: p.jobs[0].ID, Receipt: p.jobs[0].Receipt}
+	if p.verdict == queue.Done && len(p.jobs) > 1 {
+		report.Last = p.jobs[len(p.jobs)-1].ID
+	}
+	p.change(report, func(r queue.Result) {
 		if r.Outcome == queue.JobLost {
 			p.w.counts.Overtaken++
 		} else if p.verdict == queue.Done {
