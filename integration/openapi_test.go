@@ -118,6 +118,11 @@ func (c *openAPIChecker) queues() {
 	c.ok(water+"/retry?state=failed", "")
 	c.ok(water+"/done"+attempt(), "")
 	c.ok(water+"/drop?state=waiting", "")
+	const values = `{"values":[{"value":"bed 5"},{"value_base64":"/w=="}]}`
+	c.ok("POST /v1/propose/batch", values)
+	c.ok(water+"/put/batch", values)
+	job := c.ok(take+"&wait=60s&batch=2", "")["jobs"].([]any)[0].(map[string]any)
+	c.ok(fmt.Sprint(water, "/done?id=", job["id"], "&receipt=", job["receipt"], "&last=", job["last"]), "")
 	c.fails(water+"/drop?id=1000000", "", 404, "not_found")
 	c.fails(water+"/take?lock=~gone&token=1", "", 409, "lock_lost")
 }

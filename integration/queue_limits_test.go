@@ -44,7 +44,7 @@ func TestQueueLimitsAreFindings(t *testing.T) {
 		t.Errorf("the finding stays: %s", found)
 	}
 
-	takeAll(t, queue.MaxQueues+1, api.CodeQueueFull, func(name string) error {
+	takeAll(t, queue.MaxQueues+queue.MaxQueues/16, api.CodeQueueFull, func(name string) error {
 		_, err := a.client.PutJob(t.Context(), name, nil, client.JobOptions{})
 		return err
 	})

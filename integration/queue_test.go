@@ -199,7 +199,7 @@ func TestQueueLeavesRoomWhenFull(t *testing.T) {
 			t.Fatalf("a put after %d bytes: %v", size, err)
 		}
 	}
-	a.expect(1, "the queue water would exceed", "queue", "put", testQueue, value)
+	a.expect(1, "the queue water gets no more room", "queue", "put", testQueue, value)
 	a.awaitFinding("queue_full", testQueue)
 	a.must("put", "key", value)
 	a.must("lock", "pump", "--", "true")
