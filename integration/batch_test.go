@@ -118,13 +118,14 @@ func TestReadingsArriveInOrder(t *testing.T) {
 	nextThird()
 	leader.proc.Kill()
 	awaitShare(75)
-	leader.start()
+	// It replays each job since its last snapshot before it answers, which can take longer than start waits.
+	leader.proc = leader.run("run")
 
 	awaitShare(100)
+	leader.awaitQueue(api.Queue{})
 	if err := logger.Wait(time.Minute * slowness); err != nil || lacking(logger.Log(), fmt.Sprintln(*readings)) != nil {
 		t.Errorf("the logger ended with %v", err)
 	}
-	office.awaitQueue(api.Queue{})
 }
 
 func TestBadJobInABatch(t *testing.T) {
