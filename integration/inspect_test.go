@@ -116,6 +116,10 @@ func TestLogOfARunningAgent(t *testing.T) {
 	a.must("init")
 	a.startAlone()
 	a.must("put", "large", strings.Repeat("v", 20<<10)) // waits for leadership, and gives checkpoints their own pages
+	idle, err := a.status()
+	if err != nil {
+		t.Fatal(err)
+	}
 
 	ctx, stop := context.WithCancel(t.Context())
 	var done sync.WaitGroup
@@ -193,9 +197,11 @@ func TestLogOfARunningAgent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const missed = 1 << 20 // the last transaction
-	if ever := after.Storage.Written.Ever; ever.Bytes+missed < st.Storage.Written.Ever.Bytes || ever.Syncs+2 < st.Storage.Written.Ever.Syncs {
-		t.Errorf("ever %+v after %+v", ever, st.Storage.Written.Ever)
+	// The last transaction cannot store its own writes: two syncs, and as many bytes as a snapshot has.
+	// So the bytes are compared with those before the load, and a page for each save since.
+	least := idle.Storage.Written.Ever.Bytes + (st.Storage.Saves-idle.Storage.Saves)*4096
+	if ever := after.Storage.Written.Ever; ever.Bytes < least || ever.Syncs+2 < st.Storage.Written.Ever.Syncs {
+		t.Errorf("ever %+v after %+v, want at least %d bytes", ever, st.Storage.Written.Ever, least)
 	}
 	a.proc.Kill()
 	change(func(b []byte) []byte { return bytes.ReplaceAll(b, value, bytes.ToUpper(value)) })(t, a.path("data/log.db"), "")
