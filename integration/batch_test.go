@@ -118,8 +118,7 @@ func TestReadingsArriveInOrder(t *testing.T) {
 	nextThird()
 	leader.proc.Kill()
 	awaitShare(75)
-	// It replays each job since its last snapshot before it answers, which can take longer than start waits.
-	leader.proc = leader.run("run")
+	leader.start()
 
 	awaitShare(100)
 	leader.awaitQueue(api.Queue{})
@@ -191,4 +190,20 @@ func TestBridgePublishesLinesOneByOne(t *testing.T) {
 	}
 	plain.sendsLines(numbers(1, 3), "propose")
 	a.awaitFinding("bridge_failed", "did not get the command", "it is a batch")
+}
+
+// TestShortJobsBringASnapshot keeps a restart short, because the agent answers only after its replay.
+func TestShortJobsBringASnapshot(t *testing.T) {
+	t.Parallel()
+	a := newLoneAgent(t, "EDGERAFT_LIMITS_LOG_BYTES=1048576")
+	a.must("init")
+	a.startAlone()
+	a.sendsLines(strings.Repeat("1\n", 5000), "queue", "put", testQueue) // far less than a quarter of the log
+	lab.Eventually(t, "a snapshot replaces the jobs", 20*time.Second*slowness, func() error {
+		st, err := a.status()
+		if err == nil && st.Storage.Snapshot == 0 {
+			return fmt.Errorf("there is none, and the log has %d bytes", st.Storage.LogBytes)
+		}
+		return err
+	})
 }

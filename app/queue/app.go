@@ -15,6 +15,7 @@ type App struct {
 	locks *lock.State
 	ended []raft.Index // the tokens of the locks that the next entry frees
 	time  raft.Time    // of the last entry
+	added int          // the jobs that the last entry has put
 
 	mu      sync.Mutex
 	jobs    table
@@ -38,6 +39,7 @@ func WithLocks(inner lock.Inner, keys *kv.Store) (*lock.App, *App) {
 // Apply takes the next committed entry. For a command of this package it returns an encoded Result.
 func (a *App) Apply(e raft.Entry) []byte {
 	a.time = e.Time
+	a.added = 0
 	if e.Kind != raft.EntryCommand || !isCommand(e.Data) {
 		a.reclaimEnded(e.Time)
 		defer a.noteLevel(e.Time)
@@ -51,6 +53,13 @@ func (a *App) Apply(e raft.Entry) []byte {
 	defer a.publish()
 	return a.apply(e).encode()
 }
+
+// jobWeight is the least that a job counts towards the next snapshot, in bytes.
+const jobWeight = 64
+
+// LeastWeight is for server.Config. A short job in a batch takes few bytes of the log, but its put, take and done take
+// as long to replay as those of a large one. LeastWeight runs on the goroutine of Apply.
+func (a *App) LeastWeight() int { return a.added * jobWeight }
 
 // Due includes the time of the next scheduled job, so that the leader stores the cluster time on the way there. A time
 // that an entry has reached needs no further entry. Due runs on the goroutine of Apply.

@@ -72,6 +72,7 @@ func (a *App) put(c Command, e raft.Entry) Result {
 		j.Value = value
 		a.jobs.store(j)
 	}
+	a.added += len(values)
 	return Result{ID: first}
 }
 

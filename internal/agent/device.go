@@ -233,6 +233,7 @@ func (a *agent) serverConfig(d *device) server.Config {
 		MadeRun:         func(r raft.Run) bool { return identity.IsRun(id.Key, r.Boot, r.Session) },
 		HealthChanged:   d.judge.Wake,
 		SnapshotBytes:   a.cfg.Limits.LogBytes / snapshotShare,
+		LeastWeight:     a.app.queues.LeastWeight,
 		DelaySnapshot:   a.app.Restoring,
 		ManualJoin:      a.cfg.Join == config.JoinManual,
 		Milestone:       raft.Time(openAfterFounding.Milliseconds()),

@@ -112,6 +112,9 @@ type Config struct {
 	// SelfBarredLevel, if not 0, is the UsedLevel from which the caller does so on every device that applies the level,
 	// also on one that joins later. Such a level causes no snapshot, so a new cluster keeps its first entries.
 	SelfBarredLevel int
+	// LeastWeight, if not nil, is called after each Apply. The entry counts for at least so many of SnapshotBytes. That
+	// bounds the replay at a start if small entries can cause much work.
+	LeastWeight func() int
 	// AppVersion is for raft.Join. Refuse, if not nil, returns why a leader does not admit a device, or "".
 	AppVersion int
 	Refuse     func(raft.Join) string

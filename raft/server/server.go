@@ -32,7 +32,7 @@ type Server struct {
 	commitSaved bool
 	// saveCommitAt is zero if the last Save has the commit index of every applied change.
 	saveCommitAt time.Time
-	// sinceSnapshot is the size of the entries applied since the last snapshot.
+	// sinceSnapshot is the weight of the entries applied since the last snapshot.
 	sinceSnapshot   int
 	snapshotEarly   int   // bytes by which the next snapshot comes before Config.SnapshotBytes
 	snapshotDelayed bool  // the last result of Config.DelaySnapshot
@@ -373,9 +373,9 @@ func (s *Server) apply(es []raft.Entry) {
 	for _, e := range es {
 		var result []byte
 		if s.failed == nil {
-			s.sinceSnapshot += e.Size()
 			s.planCommitSave(e)
 			result = s.parts.App.Apply(e)
+			s.sinceSnapshot += s.weight(e)
 			if s.cfg.AppFailed != nil {
 				s.failed = s.cfg.AppFailed()
 			}

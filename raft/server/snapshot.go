@@ -49,6 +49,14 @@ func (s *Server) snapshot() {
 	s.drain()
 }
 
+// weight returns the bytes for which the entry that was just applied counts towards the next snapshot.
+func (s *Server) weight(e raft.Entry) int {
+	if s.cfg.LeastWeight == nil {
+		return e.Size()
+	}
+	return max(e.Size(), s.cfg.LeastWeight())
+}
+
 // maxDelay limits Config.DelaySnapshot and Config.SnapshotLossy.
 const maxDelay = 2
 
