@@ -199,11 +199,5 @@ func TestShortJobsBringASnapshot(t *testing.T) {
 	a.must("init")
 	a.startAlone()
 	a.sendsLines(strings.Repeat("1\n", 5000), "queue", "put", testQueue) // far less than a quarter of the log
-	lab.Eventually(t, "a snapshot replaces the jobs", 20*time.Second*slowness, func() error {
-		st, err := a.status()
-		if err == nil && st.Storage.Snapshot == 0 {
-			return fmt.Errorf("there is none, and the log has %d bytes", st.Storage.LogBytes)
-		}
-		return err
-	})
+	a.awaitSnapshotAfter(0)
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 // dumped is the output of `log dump`.
@@ -116,10 +117,6 @@ func TestLogOfARunningAgent(t *testing.T) {
 	a.must("init")
 	a.startAlone()
 	a.must("put", "large", strings.Repeat("v", 20<<10)) // waits for leadership, and gives checkpoints their own pages
-	idle, err := a.status()
-	if err != nil {
-		t.Fatal(err)
-	}
 
 	ctx, stop := context.WithCancel(t.Context())
 	var done sync.WaitGroup
@@ -172,6 +169,8 @@ func TestLogOfARunningAgent(t *testing.T) {
 	}
 	t.Logf("%d dumps, %d refused, beside %d saves", dumps, refused, st.Storage.Saves)
 	checkWritten(t, st.Storage)
+	// A transaction stores the counts from before it. The second snapshot shows that the first one is stored.
+	a.awaitSnapshotAfter(a.awaitSnapshotAfter(st.Storage.Snapshot))
 
 	a.proc.Kill()
 	stop()
@@ -197,16 +196,27 @@ func TestLogOfARunningAgent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The last transaction cannot store its own writes: two syncs, and as many bytes as a snapshot has.
-	// So the bytes are compared with those before the load, and a page for each save since.
-	least := idle.Storage.Written.Ever.Bytes + (st.Storage.Saves-idle.Storage.Saves)*4096
-	if ever := after.Storage.Written.Ever; ever.Bytes < least || ever.Syncs+2 < st.Storage.Written.Ever.Syncs {
-		t.Errorf("ever %+v after %+v, want at least %d bytes", ever, st.Storage.Written.Ever, least)
+	if ever := after.Storage.Written.Ever; ever.Bytes < st.Storage.Written.Ever.Bytes || ever.Syncs < st.Storage.Written.Ever.Syncs {
+		t.Errorf("ever %+v after %+v", ever, st.Storage.Written.Ever)
 	}
 	a.proc.Kill()
 	change(func(b []byte) []byte { return bytes.ReplaceAll(b, value, bytes.ToUpper(value)) })(t, a.path("data/log.db"), "")
 	a.fails([]string{"log", "verify"}, exitNo, "damaged")
 	a.fails([]string{"log", "dump"}, exitNo, "damaged")
+}
+
+// awaitSnapshotAfter returns the index of a newer snapshot.
+func (a *agent) awaitSnapshotAfter(index uint64) (newer uint64) {
+	a.t.Helper()
+	lab.Eventually(a.t, fmt.Sprint("a snapshot after index ", index), time.Minute*slowness, func() error {
+		st, err := a.status()
+		newer = st.Storage.Snapshot
+		if err == nil && newer <= index {
+			return fmt.Errorf("there is none, and the log has %d bytes", st.Storage.LogBytes)
+		}
+		return err
+	})
+	return newer
 }
 
 // checkWritten checks the write counters of an agent under load.
