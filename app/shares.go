@@ -78,10 +78,12 @@ func (s *Server) admit(ctx context.Context, n need, propose func() error) error 
 	if err := s.Node.Barrier(ctx); err != nil {
 		return fmt.Errorf("look for room: %v: %w", err, raft.ErrNoLeader) // nothing was proposed
 	}
-	if err := s.pass(ctx, n, propose); !errors.Is(err, fair.ErrNoRoom) || !n.grows || !s.raiseLimits(ctx) {
-		return err
+	err := s.pass(ctx, n, propose)
+	higherLimitHelps := n.grows && errors.Is(err, fair.ErrNoRoom)
+	if higherLimitHelps && s.raiseLimits(ctx) {
+		return s.pass(ctx, n, propose)
 	}
-	return s.pass(ctx, n, propose)
+	return err
 }
 
 // raiseLimits reports whether the reserves now lie on top of the limits. After a failure it pauses, because each

@@ -20,7 +20,8 @@ const (
 func (a *App) endAttempt(c Command, e raft.Entry) Result {
 	now := e.Time
 	j, there := a.jobs.job(c.Queue, c.ID)
-	if runs := j.State == Running && j.Receipt == c.Receipt; c.finishesBatch() && !runs {
+	attemptRuns := j.State == Running && j.Receipt == c.Receipt
+	if c.finishesBatch() && !attemptRuns {
 		return a.finishLate(c)
 	}
 	if !there {

@@ -102,8 +102,7 @@ type Sign struct {
 
 // Level returns the level that the cluster needs for the command.
 func (c Command) Level() int {
-	hasMore := func(put Command) bool { return len(put.More) > 0 }
-	if c.Batch != 0 || c.finishesBatch() || slices.ContainsFunc(c.Puts(), hasMore) {
+	if c.usesBatch() {
 		return lock.LevelBatches
 	}
 	uses := []bool{
@@ -182,6 +181,12 @@ func (c Command) jobCount() (n int) {
 		n += 1 + len(put.More)
 	}
 	return n
+}
+
+// usesBatch reports whether the command puts, takes or finishes a batch.
+func (c Command) usesBatch() bool {
+	putsBatch := c.jobCount() > len(c.Puts())
+	return putsBatch || c.Batch != 0 || c.finishesBatch()
 }
 
 func (c Command) finishesBatch() bool { return c.Kind == Done && c.Last != 0 }

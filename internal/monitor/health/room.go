@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -15,8 +16,6 @@ const (
 	nearlyFullPercent = 80
 	// smallQueueShare is the part of the state below which a queue is no cause of a full state.
 	smallQueueShare = 20
-	// hiddenPrefix equals kv.HiddenPrefix.
-	hiddenPrefix = ".edgeraft/"
 )
 
 // NearlyFull reports whether the shared state has the finding state_full.
@@ -48,7 +47,7 @@ func (f *Facts) roomUsers() []roomUser {
 	keys := roomUser{name: "keys", bytes: s.State.Bytes - min(queues.bytes+objects.bytes, s.State.Bytes), command: "edgeraft list"}
 	switch f.MainPrefix {
 	case "":
-	case hiddenPrefix:
+	case kv.HiddenPrefix:
 		keys.remark = " (mostly the copies of folders)"
 		keys.command = "edgeraft files"
 	default:
