@@ -171,6 +171,12 @@ func TestLogOfARunningAgent(t *testing.T) {
 	checkWritten(t, st.Storage)
 	// A transaction stores the counts from before it. The second snapshot shows that the first one is stored.
 	a.awaitSnapshotAfter(a.awaitSnapshotAfter(st.Storage.Snapshot))
+	stored := st.Storage.Written.Ever
+	st, err := a.status()
+	if err != nil {
+		t.Fatal(err)
+	}
+	latest := st.Storage.Written.Ever
 
 	a.proc.Kill()
 	stop()
@@ -196,8 +202,9 @@ func TestLogOfARunningAgent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if ever := after.Storage.Written.Ever; ever.Bytes < st.Storage.Written.Ever.Bytes || ever.Syncs < st.Storage.Written.Ever.Syncs {
-		t.Errorf("ever %+v after %+v", ever, st.Storage.Written.Ever)
+	const missedSyncs = 2 // of the last transaction
+	if ever := after.Storage.Written.Ever; ever.Bytes < stored.Bytes || ever.Syncs+missedSyncs < latest.Syncs {
+		t.Errorf("ever %+v after %+v and %+v", ever, stored, latest)
 	}
 	a.proc.Kill()
 	change(func(b []byte) []byte { return bytes.ReplaceAll(b, value, bytes.ToUpper(value)) })(t, a.path("data/log.db"), "")
