@@ -24,7 +24,7 @@ export GOFLAGS
 single_threaded=(./raft ./raft/wire ./raft/rafttest ./app/envelope ./internal/test/archtest ./internal/data/replica/takeover ./internal/test/partsim ./internal/monitor/tolerance)
 # In these packages only the long tests run without it. The slowest is first, so that it does not run alone at the end.
 mixed=(./internal/test/agentsim ./app ./app/internal/fair ./app/queue ./boltlog ./app/kv ./internal/monitor/health ./internal/test/powercut ./internal/data/replica ./internal/data/replica/stream)
-mixed+=(./comms ./raft/server ./internal/data/replica/store ./internal/data/saved/history)
+mixed+=(./comms ./raft/server ./internal/monitor/alarm ./internal/data/replica/store ./internal/data/saved/history)
 long_tests='AgainstAModel|SnapshotRoundTrip|FlippedBits|RandomPages|RandomSaves|Every(Operation|Call)Fails|DiskFullIsAMode'
 long_tests+='|Inspect(AgreesWithOpen|While|Damage)|WeeksWithoutAWrongAlarm|SlowCallersOnTheRouteTable'
 long_tests+='|ProposalsInFlightLeaveTheReserve|OnlyBadJobsAreSetAside'
@@ -34,7 +34,7 @@ long_tests+='|^TestSimulation$|OutlastsCrashLoop|OutlastsLargeRewrite|RestoreOfL
 long_tests+='|TemporaryFiles.*WayBack|SmallCardBorrowsTheOldFiles|PointsOutlastFailoverAndRewrite|PowerCutWhileTheTrashMoves'
 # These long tests also run with the race detector, but only in the full run.
 slow_races='MistakeBeyondTheFreeSpace|FolderThatTheProgramHasEmptied|FirstCopyIsPackedWithoutARead|MigrationSurvivesPowerCuts'
-slow_races+='|StatesOutlastEachOther|ASnapshotStarvesNobody|LostPacketCosts|WholeAgents'
+slow_races+='|StatesOutlastEachOther|ASnapshotStarvesNobody|LostPacketCosts|WholeAgents|AlarmHistories'
 slow_races+='|ALinkBreaks|FlowFillsALink|RandomWritesSeldomWait|NoCommandIsLostToAnOverlay|ThreeCutAtOnce|KilledWhileStarting'
 slow_races+='|GapIsMadeUp|CommitIndexCostsOneWrite|SmallUserFindsRoom|InterruptedChoice|^TestChangeOf(Stopped|Suspended)'
 long_tests+="|$slow_races"

@@ -7,6 +7,9 @@ const (
 	CauseUnstated = "unstated" // an earlier release has sent only a text; the subject is a checksum of it
 )
 
+// CauseAlarmWaits is the cause of the finding alarm_failed while the program of on_alarm fails on a message.
+const CauseAlarmWaits = "alarm_waits"
+
 // The causes that lie in a device, and hit all of its services.
 const (
 	CauseAbsent        = "device_absent"

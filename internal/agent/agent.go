@@ -120,7 +120,7 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	a.lessor.Spared = a.health.spares
 	a.history = &historyTask{agent: a, members: make(chan []api.Member)}
 	a.history.Resumed = opened.Stored.Holding().Index > 1 // `init` writes the first entry without an agent
-	a.alarms = alarm.New(cfg.OnAlarm, filepath.Join(cfg.DataDir, "alarms.json"), logger)
+	a.alarms = alarm.New(cfg.OnAlarm, filepath.Join(cfg.DataDir, "alarms.json"), a.callAboutAlarms, logger)
 	a.brokers = newBrokerTasks(a)
 	a.access = newAccessTask(a, o.grants)
 	a.paths = newPathTask(a)

@@ -175,6 +175,7 @@ func (a *agent) newDevice(inFile seal.Key) (*device, error) {
 	d.long = newLongNotices(d)
 	post := func(to raft.NodeID, head, body []byte) <-chan bool { return d.comms.PostWithReceipt(to, head, body) }
 	d.calls = peercall.New(post, map[string]peercall.Handler{
+		topicAlarms:  a.serveAlarms,
 		topicBar05:   a.serveBar(boltlog.FromRelease06),
 		topicBar06:   a.serveBar(boltlog.FromRelease07),
 		topicHave07:  servePresence,

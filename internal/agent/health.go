@@ -107,7 +107,7 @@ func (t *healthTask) update(ctx context.Context) time.Duration {
 	a.recordHealing(f)
 	t.publish(f.Status)
 	a.history.update(ctx, f)
-	a.alarms.Update(f.Status)
+	a.alarms.Update(f.Status, f.LeaderBelow(sharedAlarmsLevel))
 	a.brokers.update(f.Status, a.history.LockNames)
 	a.paths.update(f.Status)
 	if d := a.current(); d != nil {

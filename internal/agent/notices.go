@@ -23,10 +23,13 @@ func (a *agent) setNotices(ctx context.Context, f health.Facts) {
 	own, _ := health.Judge(&f)
 	traits := a.traits(d, f.Status)
 	traits.Device = ""
-	report := d.long.publish(topicReport, health.Summary{Reports: health.ReportsOf(own, ""), Traits: []health.Traits{traits}})
-	summary := d.long.publish(topicSummary, health.Summary{
-		Absent: d.view.absences(), Reports: append(health.ReportsOf(own, string(d.self)), others...), Traits: f.Traits,
-	})
+	reports := health.ReportsOf(own, string(d.self))
+	all := slices.Concat(reports, others)
+	for i := range reports {
+		reports[i].Device = "" // the leader knows the sender
+	}
+	report := d.long.publish(topicReport, health.Summary{Reports: reports, Traits: []health.Traits{traits}})
+	summary := d.long.publish(topicSummary, health.Summary{Absent: d.view.absences(), Reports: all, Traits: f.Traits})
 	if notices := report + summary; notices != d.notices {
 		if err := d.server.SetNotices(ctx, report, summary); err == nil { // it fails only during shutdown
 			d.notices = notices

@@ -94,7 +94,7 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 	f.Device.Streams, f.Device.StreamLimit = a.socket.Streams()
 	f.Device.ProgramRefusal, f.Device.RefusalNext = a.socket.Refusal()
 	f.Device.AccessProblems = a.Access().Problems
-	f.Device.AlarmError = a.alarms.Problem()
+	f.Device.AlarmError, f.Device.AlarmRefusal = a.alarms.Problems()
 	a.expiry.fill(&f.Device)
 	a.brokers.fill(&f, st.Role == raft.Leader)
 	if st.Role == raft.Leader {

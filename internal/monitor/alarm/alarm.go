@@ -1,154 +1,166 @@
-// Package alarm runs the program of the setting on_alarm when a finding that needs a person begins, and when
-// it is over. Each device passes its status to a Notifier, and they choose without further messages which of
-// them raises the alarm.
 package alarm
 
 import (
 	"context"
-	"errors"
 	"log/slog"
-	"os"
-	"os/exec"
-	"strings"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/sys/executable"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 )
 
-const (
-	// maxAlarms is how many alarms may wait for the program of on_alarm. Further ones are dropped.
-	// All services may fail at once.
-	maxAlarms = 256
-	// alarmTimeout is how long that program may run for one alarm.
-	alarmTimeout = time.Minute
-	// lostAlarmFor is how long an alarm that reached nobody is a finding.
-	lostAlarmFor = time.Hour
-	// maxOutput is how much of that program's output the log gets. The rest is dropped.
-	maxOutput = 500
-)
+// saveTimeout limits the wait for the card, because a stuck card needs an alarm, too.
+const saveTimeout = 2 * time.Second
 
-// alarm reports that a finding which needs a person has begun, or is over.
-type alarm struct {
-	finding api.Finding
-	over    bool
-}
-
-// Notifier runs the program of on_alarm for each alarm.
+// Notifier does the I/O for a desk: it stores the books, shares them, and runs the program of on_alarm.
 type Notifier struct {
 	program string // "" without on_alarm
+	run     func(ctx context.Context, program string, m message, text string) (output string, err error)
+	call    Call
 	log     *slog.Logger
-	choice  choice
-	queue   chan alarm // at most maxAlarms
+	changed wakeup.Signal
 	memory  memory
-	unsaved chan []announced        // the newest for memory
-	last    atomic.Pointer[attempt] // to report a problem
+	saves   chan chan struct{} // requests to save the books; each is closed when that is done
+	given   map[string]version // the books that running members have, by their IDs; only Run uses it
+
+	mu        sync.Mutex
+	desk      desk
+	interrupt context.CancelFunc // ends the program that runs
 }
 
-// attempt is the outcome of a run of the program.
-type attempt struct {
-	err error
-	at  time.Time
-}
-
-// New returns a Notifier that remembers its alarms in a file. With the program "" it does nothing.
-func New(program, file string, log *slog.Logger) *Notifier {
-	n := &Notifier{program: program, log: log, queue: make(chan alarm, maxAlarms), memory: memory{path: file}, unsaved: make(chan []announced, 1)}
-	if program == "" {
-		return n
+// New returns a Notifier that keeps its books in a file. With the program "" it only keeps a copy for the other members.
+func New(program, file string, call Call, log *slog.Logger) *Notifier {
+	n := &Notifier{
+		program: program, run: runProgram, call: call, log: log,
+		changed: wakeup.New(), memory: memory{path: file}, saves: make(chan chan struct{}), given: map[string]version{},
 	}
 	before, err := n.memory.load()
 	if err != nil {
 		log.Warn("alarms from before the start may be repeated", "error", err)
 	}
-	n.choice.resume(before, time.Now())
+	n.desk.resume(before.Shared, before.Own, time.Now())
 	return n
 }
 
-// Problem returns why alarms would reach nobody, or "".
-func (n *Notifier) Problem() string {
+// Problems returns why the program cannot start, and how it has failed on a message that still waits. Either may be "".
+func (n *Notifier) Problems() (unstartable, refusal string) {
 	if n.program == "" {
-		return ""
+		return "", ""
 	}
 	if _, err := executable.Find(n.program); err != nil {
-		return err.Error()
+		return err.Error(), ""
 	}
-	if last := n.last.Load(); last != nil && last.err != nil && time.Since(last.at) < lostAlarmFor {
-		return last.err.Error()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.desk.refusal == nil {
+		return "", ""
 	}
-	return ""
+	return "", n.desk.refusal.Error()
 }
 
-// Run raises the queued alarms until ctx ends.
+// Update raises and ends the alarms for a new status. It does no I/O. olderLeader is true if the leader runs a release
+// that shares no book.
+func (n *Notifier) Update(s api.Status, olderLeader bool) {
+	if n.program != "" {
+		n.change(func(d *desk) { d.observe(s, olderLeader, time.Now()) })
+	}
+}
+
+// change applies a change to the desk. It ends the program if its message is no longer this device's to send, so that
+// the message cannot arrive after those of the next leader.
+func (n *Notifier) change(apply func(*desk)) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	apply(&n.desk)
+	if m := n.desk.running; m != nil && !n.desk.holds(*m) {
+		n.interrupt()
+	}
+	n.changed.Wake()
+}
+
+// Run sends the messages until ctx ends.
 func (n *Notifier) Run(ctx context.Context) error {
-	for {
+	var saver sync.WaitGroup
+	defer saver.Wait()
+	saver.Go(func() { n.runSaver(ctx) })
+	for ctx.Err() == nil {
+		// The message is chosen first, so that the books which are saved and shared have it.
+		m, pause, waits := n.next()
+		n.save(ctx)
+		n.share(ctx)
+		var retry <-chan time.Time
+		if waits && pause <= 0 {
+			n.send(ctx, m)
+		} else if waits {
+			retry = time.After(pause)
+		}
 		select {
+		case <-n.changed:
+		case <-retry:
 		case <-ctx.Done():
-			return nil
-		case all := <-n.unsaved:
-			_ = n.memory.store(all) // a full disk has a finding of its own, and the next status tries again
-		case one := <-n.queue:
-			if err := runAlarm(ctx, n.program, one, n.log); !one.over {
-				n.last.Store(&attempt{err, time.Now()})
-			}
 		}
 	}
+	return nil
 }
 
-// Update queues the alarms of a new status. It never blocks, and belongs to one goroutine.
-func (n *Notifier) Update(s api.Status) {
-	if n.program == "" {
+func (n *Notifier) next() (m message, pause time.Duration, waits bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	m, waits = n.desk.next()
+	return m, time.Until(n.desk.retryAt), waits && n.program != ""
+}
+
+// send runs the program for a message, unless another one is next by now.
+func (n *Notifier) send(ctx context.Context, m message) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	n.mu.Lock()
+	n.interrupt = cancel
+	begun := n.desk.begin(m)
+	text := n.desk.text(m)
+	repeats := n.desk.refusal != nil
+	n.mu.Unlock()
+	if !begun { // the change that has caused this wakes Run again
 		return
 	}
-	for _, one := range n.choice.update(s, time.Now()) {
-		select {
-		case n.queue <- one:
-		default:
-			n.log.Warn("too many alarms are waiting, so this one is dropped", "text", one.finding.Text)
-		}
+	output, err := n.run(ctx, n.program, m, text)
+	if failed := err != nil && ctx.Err() == nil; failed && !repeats {
+		n.log.Error("the program of on_alarm failed, and is run again until it succeeds", "program", n.program, "error", err, "output", output)
+	}
+	n.change(func(d *desk) { d.finish(m, err, time.Now()) })
+}
+
+// save returns when the books are on the card, or after saveTimeout.
+func (n *Notifier) save(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
+	defer cancel()
+	saved := make(chan struct{})
+	select {
+	case n.saves <- saved:
+	case <-ctx.Done():
 	}
 	select {
-	case <-n.unsaved:
-	default:
+	case <-saved:
+	case <-ctx.Done():
 	}
-	n.unsaved <- n.choice.announced()
 }
 
-// runAlarm runs the program for one alarm.
-func runAlarm(ctx context.Context, program string, one alarm, log *slog.Logger) error {
-	ctx, cancel := context.WithTimeout(ctx, alarmTimeout)
-	defer cancel()
-	x := one.finding
-	state := "problem"
-	if one.over {
-		state = "over"
+func (n *Notifier) runSaver(ctx context.Context) {
+	for {
+		select {
+		case saved := <-n.saves:
+			_ = n.memory.store(n.books()) // a full disk has a finding of its own, and the next status tries again
+			close(saved)
+		case <-ctx.Done():
+			return
+		}
 	}
-	var cmd *exec.Cmd
-	var out head
-	err := executable.Start([]string{program, state, strings.TrimSpace(x.Text + " " + x.Detail)}, func(path string, argv []string) error {
-		cmd = exec.CommandContext(ctx, path, argv[1:]...)
-		cmd.Env = append(os.Environ(), "EDGERAFT_CODE="+x.Code, "EDGERAFT_DEVICE="+x.Device, "EDGERAFT_SERVICE="+x.Service, "EDGERAFT_NEXT="+x.Next,
-			"EDGERAFT_SERVICES="+strings.Join(x.Hits(), " "), "EDGERAFT_CAUSE="+x.Cause, "EDGERAFT_SUBJECT="+x.Subject)
-		cmd.Stdout = &out
-		cmd.Stderr = &out
-		cmd.WaitDelay = time.Second // for its child processes that still run
-		return cmd.Start()
-	})
-	if err == nil {
-		err = cmd.Wait()
-	}
-	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
-		return nil
-	}
-	log.Error("the program of on_alarm failed", "program", program, "error", err, "output", string(out))
-	return err
 }
 
-// head keeps the first maxOutput bytes.
-type head []byte
-
-func (h *head) Write(b []byte) (int, error) {
-	*h = append(*h, b[:min(len(b), maxOutput-len(*h))]...)
-	return len(b), nil
+func (n *Notifier) books() books {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return books{Shared: n.desk.shared.clone(), Own: n.desk.own.clone()}
 }

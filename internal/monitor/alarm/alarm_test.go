@@ -3,64 +3,16 @@ package alarm
 import (
 	"cmp"
 	"errors"
-	"fmt"
-	"log/slog"
-	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
-// TestAlarmChoice: of three devices the leader raises an alarm. Each device without a leader raises its
-// own. After a change of leader no alarm is repeated.
-func TestAlarmChoice(t *testing.T) {
-	finding := func(text string) api.Finding {
-		return api.Finding{Code: "x", Level: api.LevelLook, Cause: text, Text: text}
-	}
-	missing, gone, quorum := finding("attic is missing."), finding("attic is missing."), finding("There is no quorum.")
-	gone.Code = "member_gone"
-	wait := api.Finding{Level: api.LevelWait, Text: "No word from attic."}
-	devices := map[string]*choice{"a": {}, "b": {}, "c": {}}
-	at := time.Now()
-	for i, step := range []struct {
-		leader   string
-		findings []api.Finding
-		want     string
-	}{
-		{"a", nil, ""},
-		{"a", []api.Finding{wait}, ""},
-		{"a", []api.Finding{missing}, "a: attic is missing."},
-		{"", nil, ""}, // an election
-		{"b", []api.Finding{missing}, ""},
-		{"b", []api.Finding{gone}, ""},
-		{"", []api.Finding{quorum}, "a: There is no quorum. b: There is no quorum. c: There is no quorum."},
-		{"", []api.Finding{quorum}, ""},
-		{"c", []api.Finding{gone}, "a: over There is no quorum. b: over There is no quorum. c: over There is no quorum."},
-		{"c", nil, "c: over attic is missing."},
-		{"", []api.Finding{quorum}, "a: There is no quorum. b: There is no quorum. c: There is no quorum."},
-		{"", nil, "a: over There is no quorum. b: over There is no quorum. c: over There is no quorum."},
-		{"a", nil, ""},
-	} {
-		var raised []string
-		for _, id := range []string{"a", "b", "c"} {
-			update := func(at time.Time, findings ...api.Finding) {
-				s := api.Status{Node: api.Node{ID: id}, Cluster: api.Cluster{Leader: step.leader}, Findings: findings}
-				for _, one := range devices[id].update(s, at) {
-					raised = append(raised, id+": "+strings.Repeat("over ", map[bool]int{true: 1}[one.over])+one.finding.Text)
-				}
-			}
-			update(at, append([]api.Finding{finding("This lasts for a moment.")}, step.findings...)...)
-			update(at.Add(alarmAfter), step.findings...)
-		}
-		at = at.Add(2 * alarmAfter)
-		if got := strings.Join(raised, " "); got != step.want {
-			t.Errorf("step %d: %q, want %q", i, got, step.want)
-		}
-	}
+// lead is update on a leader whose book has room.
+func (c *choice) lead(s api.Status, at time.Time) []message {
+	return c.update(s, at, book{}.room(), book{}.room())
 }
 
 // withServices returns the status of a leader with the services x and y in these states.
@@ -91,30 +43,12 @@ func TestEachCrashLoopIsOneAlarm(t *testing.T) {
 		{60, "failing", "running", "-y"},
 	} {
 		got := ""
-		for _, one := range leader.update(withServices(step.x, step.y), start.Add(time.Duration(step.second)*time.Second)) {
-			got += map[bool]string{false: "+", true: "-"}[one.over] + one.finding.Service
+		for _, one := range leader.lead(withServices(step.x, step.y), start.Add(time.Duration(step.second)*time.Second)) {
+			got += map[bool]string{false: "+", true: "-"}[one.Over] + one.Service
 		}
 		if got != step.want {
 			t.Errorf("at %d s: %q, want %q", step.second, got, step.want)
 		}
-	}
-}
-
-func TestRunAlarm(t *testing.T) {
-	dir := testenv.ShortDir(t)
-	program, out := filepath.Join(dir, "tell"), filepath.Join(dir, "out")
-	script := fmt.Sprintf("#!/bin/sh\necho \"$1: $2 ($EDGERAFT_CODE on $EDGERAFT_DEVICE: $EDGERAFT_NEXT) $EDGERAFT_SERVICE/$EDGERAFT_SERVICES/$EDGERAFT_CAUSE/$EDGERAFT_SUBJECT\" >> %s\n", out)
-	if err := os.WriteFile(program, []byte(script), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	x := api.Finding{Code: "disk_full", Device: "attic", Text: "The disk of attic is full.", Detail: "Free 4 MiB.", Next: "df -h",
-		Service: "a", Services: []string{"a", "b"}, Cause: "disk_full", Subject: "attic"}
-	runAlarm(t.Context(), program, alarm{finding: x}, slog.New(slog.DiscardHandler))
-	runAlarm(t.Context(), program, alarm{finding: x, over: true}, slog.New(slog.DiscardHandler))
-	got, err := os.ReadFile(out)
-	const alarm = ": The disk of attic is full. Free 4 MiB. (disk_full on attic: df -h) a/a b/disk_full/attic\n"
-	if err != nil || string(got) != "problem"+alarm+"over"+alarm {
-		t.Errorf("%q, %v", got, err)
 	}
 }
 
@@ -217,13 +151,15 @@ func alarmsOf(t *testing.T, story []situation) (got string) {
 	for _, step := range story {
 		if step.restart {
 			file := memory{path: filepath.Join(t.TempDir(), "alarms.json")}
-			stored := file.store(leader.announced())
+			stored := file.store(books{Shared: book{Open: leader.open(false)}})
 			before, err := file.load()
 			if err := errors.Join(stored, err); err != nil {
 				t.Fatal(err)
 			}
-			leader.resume(before, at)
+			leader = choice{}
+			leader.resume(before.Shared.Open, at)
 		}
+		step.standby.Device = "b"
 		step.standby.DeviceName = "attic"
 		s := api.Status{
 			Node: api.Node{ID: "a"}, Cluster: api.Cluster{Leader: "a"}, Findings: step.findings,
@@ -231,26 +167,10 @@ func alarmsOf(t *testing.T, story []situation) (got string) {
 			Services: []api.Service{{Name: "x", State: cmp.Or(step.state, api.ServiceRunning), Standbys: []api.Standby{step.standby}}},
 		}
 		for end := at.Add(step.lasts); at.Before(end); at = at.Add(time.Second) {
-			for _, one := range leader.update(s, at) {
-				got += map[bool]string{false: "+", true: "-"}[one.over] + one.finding.Code
+			for _, one := range leader.lead(s, at) {
+				got += map[bool]string{false: "+", true: "-"}[one.Over] + one.Code
 			}
 		}
 	}
 	return got
-}
-
-func TestFormatOfMemory(t *testing.T) {
-	const want = `{"format":1,"announced":[{"code":"no_quorum","level":"down","text":"x","alone":true}]}`
-	if got := encodeMemory([]announced{{Finding: api.Finding{Code: "no_quorum", Level: api.LevelDown, Text: "x"}, Alone: true}}); string(got) != want {
-		t.Errorf("%s, want %s", got, want)
-	}
-}
-
-func TestOutputHasALimit(t *testing.T) {
-	var out head
-	for range 3 {
-		if n, err := out.Write(make([]byte, 400)); n != 400 || err != nil || len(out) > maxOutput {
-			t.Errorf("wrote %d, %v, and has %d bytes", n, err, len(out))
-		}
-	}
 }

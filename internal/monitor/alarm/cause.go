@@ -6,6 +6,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/compat/wording"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
 )
 
 // harm is what a finding says about its services. An earlier alarm for the same cause does not hide an outage.
@@ -32,6 +33,25 @@ func harmOf(x api.Finding) harm {
 
 func (h harm) stopsService() bool { return h >= crashLoop }
 
+// gravity orders the findings that need a person.
+type gravity int
+
+const (
+	needsLook gravity = iota
+	serviceStopped
+	clusterDown
+)
+
+func gravityOf(x api.Finding) gravity {
+	switch {
+	case x.Level == api.LevelDown:
+		return clusterDown
+	case harmOf(x).stopsService():
+		return serviceStopped
+	}
+	return needsLook
+}
+
 func shareService(a, b api.Finding) bool {
 	return slices.ContainsFunc(a.Hits(), func(name string) bool { return slices.Contains(b.Hits(), name) })
 }
@@ -48,11 +68,21 @@ func continues(before, x api.Finding) bool {
 	return harmOf(x) != noHarm && shareService(before, x)
 }
 
-// restates reports whether x may be before, as another release tells it.
-func restates(before, x api.Finding) bool {
+// standsFor reports whether an alarm needs no other one beside it for a finding.
+func (a announced) standsFor(x api.Finding) bool {
+	return a.Same(x) || slices.ContainsFunc(a.Covers, func(before api.Finding) bool { return continues(before, x) })
+}
+
+// restates reports whether x may be before, as another release tells it. Up to release 0.6, subjects have the labels of devices.
+func (a assignment) restates(before, x api.Finding) bool {
+	before.Subject = health.WithLabels(a.members, before.Subject)
+	before.Device = health.WithLabels(a.members, before.Device)
+	x.Subject = health.WithLabels(a.members, x.Subject)
 	switch {
 	case harmOf(before) != harmOf(x):
 		return false
+	case x.SameCause(before):
+		return true
 	case before.Cause == "":
 		return wording.StandsFor(before, x)
 	case (before.Cause == api.CauseUnstated) == (x.Cause == api.CauseUnstated):
@@ -66,6 +96,7 @@ func restates(before, x api.Finding) bool {
 type assignment struct {
 	findings []api.Finding
 	taken    []bool
+	members  []api.Member
 }
 
 // take returns the findings that are related to those of k, up to a limit.
@@ -75,7 +106,8 @@ func (a assignment) take(k *knownFinding, related func(before, x api.Finding) bo
 			break
 		}
 		available := shares || !a.taken[i]
-		if available && slices.ContainsFunc(k.Covers, func(before api.Finding) bool { return related(before, x) }) {
+		wasAnnounced := k.lasted && k.Same(x)
+		if available && (wasAnnounced || slices.ContainsFunc(k.Covers, func(before api.Finding) bool { return related(before, x) })) {
 			a.taken[i] = true
 			all = append(all, x)
 		}
@@ -85,28 +117,20 @@ func (a assignment) take(k *knownFinding, related func(before, x api.Finding) bo
 
 // assign gives each finding to the alarms that were raised for it, or else to one that waits, or else to a new one.
 // It returns those that have a finding.
-func (c *choice) assign(findings []api.Finding, at time.Time) map[*knownFinding]bool {
-	findings = slices.DeleteFunc(slices.Clone(findings), func(x api.Finding) bool { return !raisesAlarm(x) })
-	a := assignment{findings, make([]bool, len(findings))}
+func (c *choice) assign(s api.Status, at time.Time) map[*knownFinding]bool {
+	findings := slices.DeleteFunc(slices.Clone(s.Findings), func(x api.Finding) bool { return !raisesAlarm(x) })
+	a := assignment{findings, make([]bool, len(findings)), s.Members}
 	present := map[*knownFinding]bool{}
-	for _, k := range c.known {
-		if k.lasted {
-			present[k] = k.cover(a.take(k, continues, true, len(findings)))
-		}
+	c.assignToOpen(a, true, present)
+	if s.Cluster.Leader != "" { // the cluster takes over what a device has raised alone
+		clear(a.taken)
 	}
-	for _, k := range c.known {
-		if k.lasted && !present[k] {
-			present[k] = k.cover(a.take(k, restates, false, 1))
-		}
-		if k.Covers[0].Cause == "" { // release 0.5 has raised an alarm for each service
-			present[k] = k.cover(a.take(k, restates, true, 1))
-		}
-	}
+	c.assignToOpen(a, false, present)
 	// An alarm that waits keeps to one cause, because it has told nobody of the others.
 	gather := func(k *knownFinding) {
-		present[k] = k.cover(a.take(k, continues, false, 1))
+		present[k] = a.cover(k, a.take(k, continues, false, 1))
 		if present[k] {
-			k.Covers = append(k.Covers, withoutTexts(a.take(k, continues, false, len(findings)))...)
+			k.Covers = append(k.Covers, a.withoutTexts(a.take(k, continues, false, len(findings)))...)
 		}
 	}
 	for _, k := range c.known {
@@ -124,22 +148,39 @@ func (c *choice) assign(findings []api.Finding, at time.Time) map[*knownFinding]
 	return present
 }
 
+// assignToOpen gives their findings to the open alarms of this device alone, or to those of the cluster.
+func (c *choice) assignToOpen(a assignment, alone bool, present map[*knownFinding]bool) {
+	open := slices.DeleteFunc(slices.Clone(c.known), func(k *knownFinding) bool { return !k.lasted || k.Alone != alone })
+	for _, k := range open {
+		present[k] = a.cover(k, a.take(k, continues, true, len(a.findings)))
+	}
+	for _, k := range open {
+		if !present[k] {
+			present[k] = a.cover(k, a.take(k, a.restates, false, 1))
+		}
+		if k.Covers[0].Cause == "" { // release 0.5 has raised an alarm for each service
+			present[k] = a.cover(k, a.take(k, a.restates, true, 1))
+		}
+	}
+}
+
 // cover notes the present findings of an alarm, and reports whether there are any.
-func (k *knownFinding) cover(all []api.Finding) bool {
+func (a assignment) cover(k *knownFinding, all []api.Finding) bool {
 	if len(all) == 0 {
 		return false
 	}
 	if !k.lasted {
 		k.Finding = all[0]
 	}
-	k.Covers = withoutTexts(all)
+	k.Covers = a.withoutTexts(all)
 	return true
 }
 
 // withoutTexts keeps a changing figure from causing a write to the card.
-func withoutTexts(all []api.Finding) (bare []api.Finding) {
+func (a assignment) withoutTexts(all []api.Finding) (bare []api.Finding) {
 	for _, x := range all {
-		bare = append(bare, api.Finding{Code: x.Code, Level: x.Level, Cause: x.Cause, Subject: x.Subject, Device: x.Device, Services: x.Hits()})
+		device := health.IDOf(a.members, x.Device)
+		bare = append(bare, api.Finding{Code: x.Code, Level: x.Level, Cause: x.Cause, Subject: x.Subject, Device: device, Services: x.Hits()})
 	}
 	return bare
 }

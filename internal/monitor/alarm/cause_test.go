@@ -25,16 +25,16 @@ func notReady(services []string, w api.ServiceWarning) household.Fault {
 
 func absent(device string) household.Fault { return household.Fault{Device: device, Absent: true} }
 
-func signed(one alarm) string {
-	return map[bool]string{false: "+", true: "-"}[one.over] + one.finding.Code
+func signed(one message) string {
+	return map[bool]string{false: "+", true: "-"}[one.Over] + one.Code
 }
 
 func TestGibberishChangesNoAlarm(t *testing.T) {
 	decide := func(words household.Words) (all []string) {
 		var leader choice
 		household.Play(household.RandomScenes(20), words, func(s api.Status, at time.Time) {
-			for _, one := range leader.update(s, at) {
-				all = append(all, fmt.Sprintln(at.Unix(), one.over, household.Decided(one.finding)))
+			for _, one := range leader.lead(s, at) {
+				all = append(all, fmt.Sprintln(at.Unix(), one.Over, household.Decided(one.Finding)))
 			}
 		})
 		return all
@@ -113,7 +113,7 @@ func play(scenes []household.Scene) (findings, alarms string) {
 		if len(codes) > len(strings.Fields(findings)) {
 			findings = strings.Join(codes, " ")
 		}
-		for _, one := range leader.update(s, at) {
+		for _, one := range leader.lead(s, at) {
 			alarms += signed(one)
 		}
 	})
@@ -134,7 +134,7 @@ func TestAlarmsOfTheFifthReleaseGoOn(t *testing.T) {
 		t.Fatal(err)
 	}
 	var leader choice
-	leader.resume(stored, time.Unix(0, 0))
+	leader.resume(stored.Shared.Open, time.Unix(0, 0))
 	scene := household.Scene{Faults: faults{
 		{Queue: "10"}, {Queue: "101"}, absent(household.Standby), {Device: household.Holder, Report: household.NoBroker},
 		warns(household.Holder, everyService[:2], household.OldSupervisor), warns(household.Holder, everyService[:1], household.Unfreezable),
@@ -143,15 +143,15 @@ func TestAlarmsOfTheFifthReleaseGoOn(t *testing.T) {
 	var meanwhile []string
 	afterwards := 0
 	household.Play([]household.Scene{scene}, household.Gibberish[0], func(s api.Status, at time.Time) {
-		for _, one := range leader.update(s, at) {
+		for _, one := range leader.lead(s, at) {
 			if len(s.Queues) > 0 {
-				meanwhile = append(meanwhile, signed(one)+" "+one.finding.Subject)
+				meanwhile = append(meanwhile, signed(one)+" "+one.Subject)
 			} else {
 				afterwards++
 			}
 		}
 	})
-	if !slices.Equal(meanwhile, []string{"+queue_failed 10"}) || afterwards != len(stored)+1 {
+	if !slices.Equal(meanwhile, []string{"+queue_failed 10"}) || afterwards != len(stored.Shared.Open)+1 {
 		t.Errorf("%q while the faults last, and %d alarms afterwards", meanwhile, afterwards)
 	}
 }
@@ -167,10 +167,10 @@ func TestAnAlarmIsNotOverWhileNobodyCanTell(t *testing.T) {
 			minutes, alarms int
 		}{{problem, 1, 1}, {noBroker, 10, 0}, {api.Finding{}, 1, 0}, {problem, 1, 0}, {api.Finding{}, 1, 1}} {
 			s := api.Status{Node: api.Node{ID: "a"}, Cluster: api.Cluster{Leader: "a"}, Findings: []api.Finding{step.shown}}
-			var raised []alarm
+			var raised []message
 			for range 60 * step.minutes {
 				at = at.Add(time.Second)
-				raised = append(raised, c.update(s, at)...)
+				raised = append(raised, c.lead(s, at)...)
 			}
 			if len(raised) != step.alarms {
 				t.Errorf("%s, step %d: %+v", code, i, raised)

@@ -14,21 +14,21 @@ const (
 	// alarmAfter is how long a finding must last before an alarm, and how long it must be gone before it is over. When a
 	// majority comes back, there is no leader for some seconds, and the new leader has not heard all members yet.
 	alarmAfter = 10 * time.Second
-	// reportsAfter is the time that a device gets after its start to find its troubles again.
-	reportsAfter = 2 * time.Minute
+	// reportsAfter is the time that a device gets after its start to find its troubles again. Several take it health.MissingAfter.
+	reportsAfter = health.MissingAfter + alarmAfter
 	// catchUpFor is the time that a service gets to have a standby again, once the reason for the lack has ended.
 	catchUpFor = 10 * time.Minute
 )
 
-// choice decides which device raises the alarm for a finding. All devices that hear the leader
-// have the same findings, so the leader raises it. A device without a leader raises its own alarms.
+// choice decides when the alarm for a finding begins, and when it is over. A follower makes no such decision, but keeps
+// the times, so that it can go on as the leader.
 type choice struct{ known []*knownFinding }
 
 // announced is a finding for which there was an alarm.
 type announced struct {
 	api.Finding
 	Alone bool `json:"alone,omitempty"` // this device raised it without a leader
-	// Covers has the findings that the alarm has last stood for, without their texts.
+	// Covers has the findings that the alarm has last stood for, without their texts, and with the IDs of their devices.
 	Covers []api.Finding `json:"covers,omitempty"`
 }
 
@@ -41,72 +41,108 @@ type knownFinding struct {
 	lasted bool      // until it was due, so there was an alarm
 }
 
-// resume takes the findings for which there was an alarm before the agent started.
+// room is what a book still takes. A device has none in a book that it may not change.
+type room struct{ messages, alarms int }
+
+// resume replaces the open alarms by those of the books.
 func (c *choice) resume(all []announced, at time.Time) {
-	c.known = nil
+	var open []*knownFinding
 	for _, x := range all {
 		if len(x.Covers) == 0 { // as in the file of release 0.5
 			x.Covers = []api.Finding{x.Finding}
 		}
-		c.known = append(c.known, &knownFinding{announced: x, lasted: true, overAt: at.Add(reportsAfter)})
+		k := &knownFinding{announced: x, lasted: true, overAt: at.Add(reportsAfter)}
+		if i := slices.IndexFunc(c.known, func(before *knownFinding) bool { return before.Same(x.Finding) }); i >= 0 {
+			k.overAt = c.known[i].overAt
+		}
+		open = append(open, k)
 	}
+	c.known = append(open, slices.DeleteFunc(c.known, func(k *knownFinding) bool { return k.lasted })...)
 }
 
-// announced returns the argument of a later resume.
-func (c *choice) announced() (all []announced) {
+// open returns the open alarms of this device alone, or those of the cluster.
+func (c *choice) open(alone bool) (all []announced) {
 	for _, k := range c.known {
-		if k.lasted {
+		if k.lasted && k.Alone == alone {
 			all = append(all, k.announced)
 		}
 	}
 	return all
 }
 
-// update returns the alarms that this device raises after a change of the status.
-func (c *choice) update(s api.Status, at time.Time) (raise []alarm) {
-	led := s.Cluster.Leader != ""
-	leads := s.Cluster.Leader == s.Node.ID
-	present := c.assign(s.Findings, at)
+// forgetOwn drops alarms of this device alone, without a message.
+func (c *choice) forgetOwn(match func(api.Finding) bool) {
+	c.known = slices.DeleteFunc(c.known, func(k *knownFinding) bool { return k.Alone && match(k.Finding) })
+}
+
+// update returns the messages for a new status. The ends come first, so that a new problem has the last word.
+func (c *choice) update(s api.Status, at time.Time, shared, own room) (messages []message) {
+	roomOf := map[bool]*room{false: &shared, true: &own} // by announced.Alone
+	present := c.assign(s, at)
+	var kept []*knownFinding
+	for _, k := range c.known {
+		free := roomOf[k.Alone]
+		switch {
+		case present[k] || k.mayReturn(s, at) || (k.lasted && free.messages <= 0):
+			kept = append(kept, k)
+		case k.lasted:
+			free.messages--
+			messages = append(messages, k.over())
+		}
+	}
+	c.known = kept
+	alone := s.Cluster.Leader == ""
+	free := roomOf[alone]
 	for _, k := range c.known {
 		if !present[k] {
 			continue
 		}
 		k.overAt = at.Add(alarmAfter)
-		if !k.lasted {
-			c.postpone(k, s, at)
+		if k.lasted {
+			continue
 		}
-		if !k.lasted && !at.Before(k.due) {
-			k.lasted = true
-			k.Alone = !led
-			if leads || !led {
-				raise = append(raise, alarm{k.Finding, false})
-			}
+		c.postpone(k, s, at)
+		isDue := !at.Before(k.due) && (!alone || needsNoLeader(k.Finding))
+		if !isDue || min(free.messages, free.alarms) <= 0 {
+			continue
 		}
-		k.Alone = k.Alone && !led
+		free.messages--
+		free.alarms--
+		k.lasted = true
+		k.Alone = alone
+		messages = append(messages, message{Finding: k.Finding, Alone: alone})
 	}
-	var kept []*knownFinding
-	for _, k := range c.known {
-		endsHere := leads || k.Alone
-		if present[k] || k.mayReturn(s, at) {
-			kept = append(kept, k)
-		} else if k.lasted && endsHere {
-			raise = append(raise, alarm{k.Finding, true})
-		}
-	}
-	c.known = kept
-	return raise
+	return messages
 }
 
-func raisesAlarm(x api.Finding) bool { return x.Level == api.LevelLook || x.Level == api.LevelDown }
+// over returns the message for the end of an alarm, which has no advice.
+func (a announced) over() message {
+	m := message{Finding: a.Finding, Over: true, Alone: a.Alone}
+	m.Detail = ""
+	m.Next = ""
+	m.Also = nil
+	return m
+}
+
+func raisesAlarm(x api.Finding) bool {
+	return (x.Level == api.LevelLook || x.Level == api.LevelDown) && x.Cause != api.CauseAlarmWaits
+}
+
+func lacksLeader(x api.Finding) bool { return x.Code == "no_quorum" || x.Code == "no_leader" }
+
+// needsNoLeader is false for a finding about the state of the cluster, of which a device without a leader has an old copy.
+func needsNoLeader(x api.Finding) bool { return lacksLeader(x) || health.IsOfDevice(x) }
 
 // postpone sets the time of the alarm. A cause gets none while the alarm for an outage tells of it, and the lack of a
-// standby gets none while its reason has one.
+// standby gets none while its reason has one. A program that cannot start gets none about itself.
 func (c *choice) postpone(k *knownFinding, s api.Status, at time.Time) {
 	k.due = later(k.due, k.began.Add(alarmAfter))
 	tellsOfIt := func(other *knownFinding) bool {
 		return harmOf(other.Finding).stopsService() && other.SameCause(k.Finding)
 	}
-	if !harmOf(k.Finding).stopsService() && slices.ContainsFunc(c.known, tellsOfIt) {
+	isTold := !harmOf(k.Finding).stopsService() && slices.ContainsFunc(c.known, tellsOfIt)
+	isAboutItself := k.Code == "alarm_failed" && k.Subject == s.Node.ID
+	if isTold || isAboutItself {
 		k.due = later(k.due, at.Add(alarmAfter))
 	}
 	if harmOf(k.Finding) != noStandby {
@@ -134,14 +170,14 @@ func hasOwnAlarm(status api.Status, s api.Service, b api.Standby) bool {
 		switch {
 		case !raisesAlarm(x) || harmOf(x) == noStandby:
 			return false
-		case x.SameCause(api.Finding{Cause: b.Cause, Subject: b.DeviceName}):
+		case x.SameCause(api.Finding{Cause: b.Cause, Subject: b.Device}):
 			return true
 		}
 		shares := x.Cause == b.Cause && b.Cause != api.CauseOther // Device is only the first one
 		onDevice := x.Device == b.DeviceName || shares
 		return onDevice && slices.Contains(x.Hits(), s.Name)
 	}
-	return isAway(status, b.DeviceName) || slices.ContainsFunc(status.Findings, tells)
+	return isAway(status, b.Device) || slices.ContainsFunc(status.Findings, tells)
 }
 
 // services returns the services that the finding has last hit.
@@ -161,13 +197,26 @@ func (k *knownFinding) unsettled(status api.Status, s api.Service) bool {
 		inTransit := x.Level == api.LevelWait && x.Code != "data_behind"
 		return inTransit && slices.Contains(x.Hits(), s.Name)
 	}
+	stops := func(x api.Finding) bool { return harmOf(x).stopsService() && slices.Contains(x.Hits(), s.Name) }
 	switch {
 	case !k.lasted:
 		return s.State == api.ServiceStarting && k.Code != api.WarningDataStuck
-	case s.State == api.ServiceFailing && k.Code == api.WarningDataStuck: // the finding of the failure may stand for it
+	case k.isHiddenByAStop() && slices.ContainsFunc(status.Findings, stops):
+		return true
+	case harmOf(k.Finding) == noStandby && lacksStandby(status, s): // the finding of the reason may stand for it
 		return true
 	}
 	return s.State == api.ServiceStarting || slices.ContainsFunc(status.Findings, waits)
+}
+
+// isHiddenByAStop reports whether the finding about a service that fails or is down takes the place of this one.
+func (k *knownFinding) isHiddenByAStop() bool {
+	return harmOf(k.Finding) != noHarm || slices.Contains([]string{api.WarningDataStuck, "no_equal_standby", "service_address"}, k.Code)
+}
+
+func lacksStandby(status api.Status, s api.Service) bool {
+	shouldFailOver := s.State == api.ServiceRunning && !s.Pinned && len(status.Members) > 1
+	return shouldFailOver && !service.HasStandby(s)
 }
 
 // hiddenBy has, by the code of a finding, those during which nobody knows whether it still applies.
@@ -190,8 +239,10 @@ func (k *knownFinding) mayReturn(status api.Status, at time.Time) bool {
 	switch {
 	case k.lasted && k.isHidden(status):
 		k.overAt = at.Add(reportsAfter)
-	case k.Alone || (!k.lasted && !exists):
+	case !k.lasted && !exists:
 		return false
+	case lacksLeader(k.Finding):
+		return status.Cluster.Leader == ""
 	case harmOf(k.Finding) == outage && allRun && status.Cluster.Leader != "": // no late report can change that
 		k.overAt = earlier(k.overAt, at.Add(alarmAfter))
 	case away && k.lasted && !strings.HasPrefix(k.Code, "member_"): // the findings of that device are unknown
@@ -202,8 +253,10 @@ func (k *knownFinding) mayReturn(status api.Status, at time.Time) bool {
 	return at.Before(k.overAt)
 }
 
+// isAway takes the ID of a device, or its label, as the files of earlier releases have it.
 func isAway(s api.Status, device string) bool {
-	return slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.State != api.MemberAlive && health.Label(s.Members, m.ID) == device })
+	id := health.IDOf(s.Members, device)
+	return slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.State != api.MemberAlive && m.ID == id })
 }
 
 func later(a, b time.Time) time.Time {

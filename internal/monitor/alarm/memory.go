@@ -11,46 +11,60 @@ import (
 )
 
 const (
-	memoryFormat   = 1
-	maxMemoryBytes = 1 << 20
+	memoryFormat   = 2
+	maxMemoryBytes = 4 << 20
 )
 
-// memory is the file with the findings for which there was an alarm. Without it, a restart repeats those alarms.
+// memory is the file with the books. Without it, a restart repeats the open alarms, and loses the messages that wait.
 type memory struct {
 	path   string
 	stored []byte // its content, as far as it is known
 }
 
+type books struct {
+	Shared book `json:"shared,omitzero"`
+	Own    book `json:"own,omitzero"`
+}
+
 type memoryFile struct {
-	Format    int         `json:"format"`
+	Format int `json:"format"`
+	books
+	// Announced has the open alarms of both books in format 1.
 	Announced []announced `json:"announced,omitempty"`
 }
 
-func encodeMemory(all []announced) []byte {
-	text, _ := json.Marshal(memoryFile{memoryFormat, all[:min(len(all), maxAlarms)]}) // it has only texts
+func encodeMemory(b books) []byte {
+	text, _ := json.Marshal(memoryFile{Format: memoryFormat, books: b}) // it has only texts and numbers
 	return text
 }
 
-func (m *memory) load() ([]announced, error) {
-	m.stored = encodeMemory(nil)
+func (m *memory) load() (books, error) {
+	m.stored = encodeMemory(books{})
 	text, err := smallfile.Read(m.path, maxMemoryBytes)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
+		return books{}, nil
 	}
 	if err != nil {
-		return nil, err
+		return books{}, err
 	}
 	m.stored = text
 	var file memoryFile
-	if err := json.Unmarshal(text, &file); err != nil || file.Format != memoryFormat {
-		return nil, fmt.Errorf("%s is damaged, or belongs to a later release", m.path)
+	if err := json.Unmarshal(text, &file); err != nil || file.Format < 1 || file.Format > memoryFormat {
+		return books{}, fmt.Errorf("%s is damaged, or belongs to a later release", m.path)
 	}
-	return file.Announced, nil
+	for _, x := range file.Announced {
+		if x.Alone {
+			file.Own.Open = append(file.Own.Open, x)
+		} else {
+			file.Shared.Open = append(file.Shared.Open, x)
+		}
+	}
+	return file.books, nil
 }
 
 // store writes only after a change, or after a failure.
-func (m *memory) store(all []announced) error {
-	text := encodeMemory(all)
+func (m *memory) store(b books) error {
+	text := encodeMemory(b)
 	if bytes.Equal(text, m.stored) {
 		return nil
 	}

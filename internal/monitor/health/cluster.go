@@ -189,6 +189,10 @@ func (f *Facts) absent(state string, say func(m api.Member, name, since string) 
 		}
 		x := say(m, f.nameOf(m.ID), since)
 		x.device = f.nameOf(m.ID)
+		if heir, taken := f.heirOfAddress(m); taken { // it would answer a ping
+			x.detail = f.nameOf(heir) + " has its address now."
+			x.next = removeForGood(m)
+		}
 		x.detail += f.whileAway(m)
 		if better, ok := f.betterLeader(m); ok {
 			x.detail = fmt.Sprintf("It may well run, but has no path to %s, which leads now. Let %s lead.", f.nameOf(f.Status.Cluster.Leader), f.nameOf(better))
@@ -225,9 +229,25 @@ func memberGone(f *Facts) []found {
 	return f.absent(api.MemberGone, func(m api.Member, name, since string) found {
 		return found{
 			text: missing(name, since), detail: "Check its power supply and its network cable. Remove it if it is gone for good.",
-			next: format.Command("edgeraft members remove %s", m.ID) + "   (only if it never comes back)",
+			next: removeForGood(m),
 		}
 	})
+}
+
+func removeForGood(m api.Member) string {
+	return format.Command("edgeraft members remove %s", m.ID) + "   (only if it never comes back)"
+}
+
+// heirOfAddress returns the ID of a running member that has the address of a missing one, as after the replacement of a card.
+func (f *Facts) heirOfAddress(m api.Member) (id string, ok bool) {
+	if m.Transport != "udp" || m.State == api.MemberSilent { // over MQTT, all have the address of the broker
+		return "", false
+	}
+	heirs := f.membersThat(func(other api.Member) bool { return isAlive(other) && other.Address == m.Address })
+	if len(heirs) == 0 {
+		return "", false
+	}
+	return heirs[0], true
 }
 
 // missing returns the text about a missing member. since is "" if the time is unknown.

@@ -47,7 +47,8 @@ type Device struct {
 	Stranger       Stranger // the sender of unreadable packets
 	Others         []string // names of other clusters near a device that finds none
 
-	AlarmError         string   // why the program of on_alarm does not work
+	AlarmError         string   // why the program of on_alarm cannot start
+	AlarmRefusal       string   // how that program has failed on a message that still waits
 	HomeAssistantError string   // why this device cannot publish there
 	PasswordExposedBy  []string // the settings whose broker gets the password of [mqtt] without TLS
 	BridgeError        string   // why the topics of the bridge may differ from the keys
@@ -270,9 +271,19 @@ func storageVolatile(f *Facts) []found {
 }
 
 func alarmFailed(f *Facts) []found {
-	return f.when(f.Device.AlarmError != "", "The alarm program of "+f.self()+" does not work.",
-		"on_alarm: "+f.Device.AlarmError+". The setting must be a path without arguments, and the program runs in the agent's sandbox.",
-		"journalctl -u edgeraft   (it has the program's output)")
+	const showLog = "journalctl -u edgeraft   (it has the program's output)"
+	if f.Device.AlarmError != "" {
+		return f.one("The alarm program of "+f.self()+" does not work.",
+			"on_alarm: "+f.Device.AlarmError+". The setting must be a path without arguments, and the program runs in the agent's sandbox.", showLog)
+	}
+	if f.Device.AlarmRefusal == "" {
+		return nil
+	}
+	return []found{{
+		device: f.self(), cause: api.CauseAlarmWaits, next: showLog,
+		text:   "The alarm program of " + f.self() + " fails, so a message waits.",
+		detail: "on_alarm: " + f.Device.AlarmRefusal + ". The message is repeated until the program exits with 0.",
+	}}
 }
 
 func homeAssistantFailed(f *Facts) []found {
@@ -284,7 +295,7 @@ func packetsTooLarge(f *Facts) (all []found) {
 	for _, id := range f.Device.NarrowPaths {
 		all = append(all, found{
 			device:  f.nameOf(id),
-			subject: f.self(),
+			subject: f.Status.Node.ID,
 			text:    fmt.Sprintf("The network drops large packets between %s and %s.", f.self(), f.nameOf(id)),
 			detail:  "Large changes do not arrive. Look for an interface, tunnel or VPN with a small MTU.",
 			next:    "sudo edgeraft doctor",

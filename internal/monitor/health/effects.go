@@ -68,7 +68,7 @@ func (x found) dueTo(obstacles []obstacle, predicate string) []found {
 		causes = alike
 	}
 	x.cause = strings.Join(causes, ",")
-	x.subject = strings.Join(devices, ",")
+	x.obstructed = devices
 	x.extent = wholeCluster
 	x.effect = true
 	x.title = func(services, _ string) string { return services + " " + predicate + "." }

@@ -22,7 +22,7 @@ func aboutFiles(kind filestatus.Kind, describe func(fileProblem) found) func(*Fa
 				if p.Kind == kind {
 					problem := f.fileProblem(r, p)
 					x := describe(problem)
-					x.subject = problem.lock + ":" + problem.device + ":" + format.Printable(path.Join(r.Dir, p.File))
+					x.subject = problem.lock + ":" + cmp.Or(r.Member, problem.device) + ":" + format.Printable(path.Join(r.Dir, p.File))
 					all = append(all, x)
 				}
 			}

@@ -90,6 +90,8 @@ type found struct {
 	// that have one cause and one extent.
 	cause, subject string
 	extent         extent
+	// obstructed has the labels of the devices on which a service cannot run. They belong to the subject.
+	obstructed []string
 	// effect is true if the cause may have a finding of its own, below which this one stays.
 	effect bool
 	// title and nextForAll replace text and next if the cause hits several services or devices.
@@ -118,8 +120,9 @@ func Judge(f *Facts) ([]api.Finding, api.Answer) {
 
 // judge returns what one entry finds, and what other devices report for it. All devices sort that in the same order.
 func (e *entry) judge(f *Facts) (all []hit) {
+	members := f.Status.Members
 	for _, x := range e.find(f) {
-		all = append(all, hit{x, e.code, e.level, x.identity(e.code)})
+		all = append(all, hit{x, e.code, e.level, x.identity(e.code, members)})
 	}
 	for _, r := range f.Reports {
 		if r.Code != e.code || e.scope == ofCluster {
@@ -127,10 +130,11 @@ func (e *entry) judge(f *Facts) (all []hit) {
 		}
 		name := f.nameOf(r.Device)
 		x := found{device: name, text: r.Text, next: "edgeraft why   (on " + name + ")"}
-		all = append(all, hit{x, e.code, e.level, reason.Reason{Cause: cmp.Or(r.Cause, causeOfCode(e.code)), Subject: cmp.Or(r.Subject, name)}})
+		all = append(all, hit{x, e.code, e.level, reason.Reason{Cause: cmp.Or(r.Cause, causeOfCode(e.code)), Subject: cmp.Or(r.Subject, r.Device)}})
 	}
 	slices.SortStableFunc(all, func(a, b hit) int {
-		return cmp.Or(cmp.Compare(a.why.Subject, b.why.Subject), cmp.Compare(a.why.Cause, b.why.Cause))
+		byName := cmp.Compare(WithLabels(members, a.why.Subject), WithLabels(members, b.why.Subject))
+		return cmp.Or(byName, cmp.Compare(a.why.Cause, b.why.Cause))
 	})
 	return all
 }

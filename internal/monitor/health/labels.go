@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
@@ -19,6 +20,24 @@ func Label(members []api.Member, id string) string {
 		return name + " (" + format.ShortID(id) + ")"
 	}
 	return name
+}
+
+// IDOf returns the ID of the member with a label. It returns any other text unchanged.
+func IDOf(members []api.Member, label string) string {
+	for _, m := range members {
+		if Label(members, m.ID) == label {
+			return m.ID
+		}
+	}
+	return label
+}
+
+// WithLabels returns the subject of a finding with labels in place of the IDs of members.
+func WithLabels(members []api.Member, subject string) string {
+	for _, m := range members {
+		subject = strings.ReplaceAll(subject, m.ID, Label(members, m.ID))
+	}
+	return subject
 }
 
 // Labelled returns a copy of a status for display, with labels in place of the names of members.

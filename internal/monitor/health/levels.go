@@ -31,6 +31,12 @@ func (f *Facts) Below(level int) (older, unknown []string) {
 	return older, unknown
 }
 
+// LeaderBelow reports whether the leader's release is known to lack a level of the replicated format.
+func (f *Facts) LeaderBelow(level int) bool {
+	leader, told := f.traitsOf(f.Status.Cluster.Leader)
+	return told && leader.Level < level
+}
+
 func memberOutdated(f *Facts) (all []found) {
 	older, _ := f.Below(f.Level)
 	for _, name := range older {

@@ -35,19 +35,25 @@ var stagesOfCauses = map[string]string{
 
 func causeOfCode(code string) string { return cmp.Or(stagesOfCauses[code], code) }
 
-// identity returns the cause and the subject of an api.Finding.
-func (x found) identity(code string) reason.Reason {
+// identity returns the cause and the subject of an api.Finding. It has the IDs of devices, because a label changes
+// when a namesake joins.
+func (x found) identity(code string, members []api.Member) reason.Reason {
+	device := IDOf(members, x.device)
+	var obstructed []string
+	for _, label := range x.obstructed {
+		obstructed = append(obstructed, IDOf(members, label))
+	}
 	var parts []string
 	switch x.extent {
 	case onePlace:
-		parts = []string{x.service, x.device}
+		parts = []string{x.service, device}
 	case wholeService:
 		parts = []string{x.service}
 	case wholeDevice:
-		parts = []string{x.device}
+		parts = []string{device}
 	case wholeCluster:
 	}
-	parts = slices.DeleteFunc(append(parts, x.subject), func(part string) bool { return part == "" })
+	parts = slices.DeleteFunc(append(parts, strings.Join(obstructed, ","), x.subject), func(part string) bool { return part == "" })
 	return reason.Reason{Cause: cmp.Or(x.cause, causeOfCode(code)), Subject: strings.Join(parts, ":")}
 }
 

@@ -41,20 +41,26 @@ type Report struct {
 	Device string `json:"d,omitempty"` // the ID of the device; empty in the device's own report
 	Code   string `json:"c"`
 	Text   string `json:"t"`
-	// Cause is absent if it follows from the code, and Subject if it is the name of the device.
+	// Cause is absent if it follows from the code, and Subject if it is the ID of the device.
 	Cause   string `json:"k,omitempty"`
 	Subject string `json:"s,omitempty"`
 }
 
-// ReportsOf returns the findings that a device reports to the others.
+// ReportsOf returns the findings that a device with the ID self reports to the others.
 func ReportsOf(all []api.Finding, self string) []Report {
 	var out []Report
 	for _, x := range all {
-		if row := rowOf(x.Code); row >= 0 && online[row].scope == ofDevice {
+		if IsOfDevice(x) {
 			out = append(out, reportOf(x, self))
 		}
 	}
 	return out
+}
+
+// IsOfDevice reports whether a device finds this by itself, and does not derive it from the state of the cluster.
+func IsOfDevice(x api.Finding) bool {
+	row := rowOf(x.Code)
+	return row >= 0 && online[row].scope == ofDevice
 }
 
 func reportOf(x api.Finding, self string) Report {
@@ -62,7 +68,7 @@ func reportOf(x api.Finding, self string) Report {
 	if x.Cause != causeOfCode(x.Code) {
 		r.Cause = x.Cause
 	}
-	if x.Subject != x.Device {
+	if x.Subject != self {
 		r.Subject = x.Subject
 	}
 	return r

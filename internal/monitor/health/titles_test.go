@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/compat/wording"
@@ -46,16 +47,48 @@ func TestReportKeepsTheCause(t *testing.T) {
 		all, _ := Judge(&own)
 		for _, x := range all {
 			for _, r := range ReportsOf([]api.Finding{x}, "aaaaaaaaaaaaaaaa") {
-				forms := []Report{r}
-				if wording.SubjectOfFinding(r.Code, r.Text) != "" && r.Code != "wants_to_join" { // whose text lacks the ID
-					forms = append(forms, Report{Device: r.Device, Code: r.Code, Text: r.Text})
+				derived := wording.SubjectOfFinding(r.Code, r.Text)
+				if derived != "" && r.Code != "wants_to_join" && derived != WithLabels(own.Status.Members, x.Subject) { // that text lacks the ID
+					t.Errorf("%+v arrives from an earlier release with the subject %q", x, derived)
 				}
-				received, _ := Judge(facts(func(f *Facts) { f.Reports = Decode(Summary{Reports: forms}.Encode(1000)).Reports }))
+				received, _ := Judge(facts(func(f *Facts) { f.Reports = Decode(Summary{Reports: []Report{r}}.Encode(1000)).Reports }))
 				received = slices.DeleteFunc(received, func(y api.Finding) bool { return y.Code != x.Code })
 				if len(received) != 1 || !received[0].Same(x) {
 					t.Errorf("%+v arrives as %+v", x, received)
 				}
 			}
 		}
+	}
+}
+
+func TestNamesakeChangesNoIdentity(t *testing.T) {
+	identities := func(f Facts) (all []string) {
+		found, _ := Judge(&f)
+		for _, x := range found {
+			if x.NeedsPerson() {
+				all = append(all, x.Cause+" "+x.Subject)
+			}
+		}
+		return all
+	}
+	f := *facts(member(2, api.MemberMissing, time.Hour))
+	f.Reports = []Report{{Device: "bbbbbbbbbbbbbbbb", Code: "disk_low"}}
+	f.Device.NarrowPaths = []string{"cccccccccccccccc"}
+	want := identities(f)
+	for i := range f.Status.Members {
+		f.Status.Members[i].Name = "kitchen"
+	}
+	if got := identities(f); len(want) != 3 || !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+func TestNoPingForAnAddressThatAnotherMemberHas(t *testing.T) {
+	all, _ := Judge(facts(member(2, api.MemberMissing, time.Hour), func(f *Facts) {
+		f.Status.Members[2].Address = f.Status.Members[1].Address
+		f.Status.Members[2].Transport = "udp"
+	}))
+	if x := all[0]; !strings.HasPrefix(x.Detail, "cellar has its address now.") || !strings.HasPrefix(x.Next, "edgeraft members remove cccccccccccccccc") {
+		t.Errorf("%+v", x)
 	}
 }

@@ -1,0 +1,92 @@
+package alarm
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/app/api"
+)
+
+const (
+	// maxWaiting limits the messages in a book. While it is full, no alarm begins or ends. What still differs when there
+	// is room again gets its message then.
+	maxWaiting = 128
+	// maxOvertaken limits the refused "over" messages that problems have overtaken. Beyond it, the oldest is dropped.
+	maxOvertaken = maxWaiting / 2
+	// maxOpen limits the open alarms in a book. Further findings wait for theirs. All services may fail at once.
+	maxOpen = 256
+)
+
+// book records the alarms of the cluster, or those that one device has raised without a leader.
+type book struct {
+	Version version     `json:"version,omitzero"`
+	Open    []announced `json:"open,omitempty"`
+	Waiting []message   `json:"waiting,omitempty"` // oldest first
+}
+
+// version orders the books of a cluster. Only the leader of a term changes the book in that term.
+type version struct {
+	Cluster string `json:"cluster"`
+	Term    uint64 `json:"term"`
+	Changes uint64 `json:"changes"`
+}
+
+// newerThan takes any version of another cluster for the oldest, because a restored cluster begins with low terms.
+func (v version) newerThan(other version, cluster string) bool {
+	if v.Cluster != cluster || other.Cluster != cluster {
+		return v.Cluster == cluster
+	}
+	return cmp.Or(cmp.Compare(v.Term, other.Term), cmp.Compare(v.Changes, other.Changes)) > 0
+}
+
+// message says that a finding which needs a person has begun, or is over.
+type message struct {
+	api.Finding
+	Over  bool `json:"over,omitempty"`
+	Alone bool `json:"alone,omitempty"` // this device has raised the alarm without a leader
+	// stored is true for a message from before the agent's start, which the program may have taken.
+	stored bool
+}
+
+func (m message) is(other message) bool {
+	return m.Same(other.Finding) && m.Over == other.Over && m.Alone == other.Alone
+}
+
+func (b book) clone() book { return book{b.Version, slices.Clone(b.Open), slices.Clone(b.Waiting)} }
+
+// room returns how many alarms may begin and end.
+func (b book) room() room {
+	return room{messages: maxWaiting - len(b.Waiting), alarms: maxOpen - len(b.Open)}
+}
+
+// remove takes out a message that the program has taken. A problem also outdates its own "over" that it has overtaken.
+func (b *book) remove(m message) {
+	i := slices.IndexFunc(b.Waiting, m.is)
+	if i < 0 {
+		return
+	}
+	overtaken := slices.DeleteFunc(slices.Clone(b.Waiting[:i]), func(over message) bool { return over.Same(m.Finding) })
+	overtaken = overtaken[max(len(overtaken)-maxOvertaken, 0):]
+	b.Waiting = append(overtaken, b.Waiting[i+1:]...)
+}
+
+// dropUntold takes out both messages of each alarm that has ended before the program took its problem.
+func (b *book) dropUntold() {
+	var kept []message
+	for _, m := range b.Waiting {
+		untold := slices.IndexFunc(kept, func(problem message) bool {
+			return !problem.Over && !problem.stored && problem.Same(m.Finding)
+		})
+		if m.Over && untold >= 0 {
+			kept = slices.Delete(kept, untold, untold+1)
+			continue
+		}
+		kept = append(kept, m)
+	}
+	b.Waiting = kept
+}
+
+// tells reports whether an open alarm stands for a finding.
+func (b book) tells(x api.Finding) bool {
+	return slices.ContainsFunc(b.Open, func(open announced) bool { return open.standsFor(x) })
+}

@@ -1,0 +1,195 @@
+package alarm
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+)
+
+// The pause before a message is repeated doubles from firstPause to maxPause.
+const (
+	firstPause = 4 * time.Second
+	maxPause   = time.Minute
+)
+
+// desk has the books of one device, and decides which message its program gets next.
+type desk struct {
+	choice choice
+	shared book // the cluster's, as far as this device knows it
+	own    book
+
+	status   api.Status // the latest
+	gathered version    // the cluster and the term in which this device has asked all members for their books
+
+	running *message // the one for which the program runs
+	refusal error    // of the last run, while a message waits
+	pause   time.Duration
+	retryAt time.Time
+	// overtakes is true right after the program has refused an "over".
+	overtakes bool
+}
+
+// resume takes the books from before the agent's start.
+func (d *desk) resume(shared, own book, at time.Time) {
+	d.shared = shared
+	d.own = own
+	for i := range d.own.Waiting {
+		d.own.Waiting[i].stored = true
+	}
+	d.choice.resume(slices.Concat(shared.Open, own.Open), at)
+}
+
+func (d *desk) term() version { return version{Cluster: d.status.Cluster.ID, Term: d.status.Node.Term} }
+
+func (d *desk) leads() bool {
+	return d.status.Cluster.Leader != "" && d.status.Cluster.Leader == d.status.Node.ID
+}
+
+// keepsBook reports whether this device may change the shared book, and send its messages.
+func (d *desk) keepsBook() bool { return d.leads() && d.gathered == d.term() }
+
+// countChange gives the shared book its next version.
+func (d *desk) countChange() {
+	if now := d.term(); now.newerThan(d.shared.Version, now.Cluster) {
+		d.shared.Version = now
+	}
+	d.shared.Version.Changes++
+}
+
+// observe raises and ends the alarms for a new status. A leader of an earlier release shares no book, but goes by the
+// same findings. So this device then notes the alarms without sending them, and does not repeat them when it leads.
+func (d *desk) observe(s api.Status, olderLeader bool, at time.Time) {
+	d.status = s
+	keeps := d.keepsBook()
+	mirrors := olderLeader && len(d.shared.Waiting) == 0
+	var sharedRoom room
+	if keeps || mirrors {
+		sharedRoom = d.shared.room()
+	}
+	for _, m := range d.choice.update(s, at, sharedRoom, d.own.room()) {
+		if m.Alone {
+			d.own.Waiting = append(d.own.Waiting, m)
+		} else if keeps {
+			d.shared.Waiting = append(d.shared.Waiting, m)
+		}
+	}
+	if open := d.choice.open(false); (keeps || mirrors) && !reflect.DeepEqual(open, d.shared.Open) {
+		d.shared.Open = open
+		if keeps {
+			d.countChange()
+		}
+	}
+	d.tidy()
+}
+
+// adopt takes the shared book of another member if it is newer.
+func (d *desk) adopt(other book, cluster string, at time.Time) {
+	if !other.Version.newerThan(d.shared.Version, cluster) {
+		return
+	}
+	d.shared = other
+	d.choice.resume(slices.Concat(other.Open, d.own.Open), at)
+	d.tidy()
+}
+
+// tidy drops the own alarms that need no message any more.
+func (d *desk) tidy() {
+	// The leader ends an alarm that it has taken over. A late message of this device could contradict it.
+	d.choice.forgetOwn(d.shared.tells)
+	d.own.Waiting = slices.DeleteFunc(d.own.Waiting, func(m message) bool { return d.shared.tells(m.Finding) })
+	d.own.Open = d.choice.open(true)
+	if d.running == nil { // otherwise the program may still take the problem
+		d.own.dropUntold()
+	}
+	if len(d.waiting()) == 0 {
+		d.refusal = nil
+		d.pause = 0
+		d.retryAt = time.Time{}
+	}
+}
+
+// waiting returns the messages that this device has to send.
+func (d *desk) waiting() []message {
+	if !d.keepsBook() {
+		return d.own.Waiting
+	}
+	return slices.Concat(d.own.Waiting, d.shared.Waiting)
+}
+
+// holds reports whether this device still has to send a message.
+func (d *desk) holds(m message) bool {
+	return slices.ContainsFunc(d.waiting(), m.is)
+}
+
+// next returns the oldest message, which is due at retryAt. A refused "over" does not hold back a problem, because a script
+// such as `[ "$1" = problem ] && notify` refuses each one.
+func (d *desk) next() (m message, ok bool) {
+	waiting := d.waiting()
+	if len(waiting) == 0 {
+		return message{}, false
+	}
+	if i := slices.IndexFunc(waiting, isProblem); d.overtakes && i >= 0 {
+		return waiting[i], true
+	}
+	return waiting[0], true
+}
+
+func isProblem(m message) bool { return !m.Over }
+
+// begin notes that the program runs for a message. It returns false if that message is no longer the next one.
+func (d *desk) begin(m message) bool {
+	if next, waits := d.next(); !waits || !next.is(m) {
+		return false
+	}
+	d.running = &m
+	return true
+}
+
+// finish notes how the program has ended for a message.
+func (d *desk) finish(m message, err error, at time.Time) {
+	defer d.tidy()
+	d.running = nil
+	d.overtakes = err != nil && m.Over && slices.ContainsFunc(d.waiting(), isProblem)
+	switch {
+	case !d.holds(m): // the program was interrupted, or the next leader repeats the message
+	case err == nil:
+		d.remove(m)
+		d.refusal = nil
+		d.pause = 0
+	case d.overtakes:
+		d.refusal = err
+	default:
+		d.refusal = err
+		d.pause = min(max(2*d.pause, firstPause), maxPause)
+		d.retryAt = at.Add(d.pause)
+	}
+}
+
+func (d *desk) remove(m message) {
+	if m.Alone {
+		d.own.remove(m)
+		return
+	}
+	d.shared.remove(m)
+	d.countChange()
+}
+
+// text returns the words of a message. An "over" names a worse problem that lasts, so that it is not taken for an all-clear.
+func (d *desk) text(m message) string {
+	if !m.Over {
+		return strings.TrimSpace(m.Text + " " + m.Detail)
+	}
+	worst := m.Finding
+	for _, open := range slices.Concat(d.shared.Open, d.own.Open) {
+		if gravityOf(open.Finding) > gravityOf(worst) {
+			worst = open.Finding
+		}
+	}
+	if worst.Same(m.Finding) {
+		return m.Text
+	}
+	return m.Text + " Not over: " + worst.Text
+}

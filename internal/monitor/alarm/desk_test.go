@@ -1,0 +1,160 @@
+package alarm
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+)
+
+// clerk drives the desk of the device "a", which has a program that takes the messages which it accepts.
+type clerk struct {
+	desk
+	at      time.Time
+	leader  string
+	accepts func(message) bool
+	taken   []string
+}
+
+func newClerk(leader string, accepts func(message) bool) *clerk {
+	return &clerk{desk: desk{gathered: version{Cluster: "home"}}, at: time.Unix(0, 0), leader: leader, accepts: accepts}
+}
+
+func acceptsAll(message) bool { return true }
+
+func failedQueue(name any) api.Finding {
+	return api.Finding{Code: "queue_failed", Level: api.LevelLook, Cause: "queue_failed", Subject: fmt.Sprint(name)}
+}
+
+// see passes three minutes with these findings. The leader "old" runs an earlier release.
+func (c *clerk) see(findings ...api.Finding) {
+	s := api.Status{Node: api.Node{ID: "a"}, Cluster: api.Cluster{ID: "home", Leader: c.leader}, Findings: findings}
+	s.Members = []api.Member{{ID: "5bd1", Name: "shed", State: api.MemberAlive}}
+	for range 18 {
+		c.at = c.at.Add(10 * time.Second)
+		c.observe(s, c.leader == "old", c.at)
+		for m, waits := c.next(); waits && !c.at.Before(c.retryAt); m, waits = c.next() {
+			c.send(m)
+		}
+	}
+}
+
+func (c *clerk) send(m message) {
+	c.begin(m)
+	if !c.accepts(m) {
+		c.finish(m, errors.New("exit status 1"), c.at)
+		return
+	}
+	c.taken = append(c.taken, signed(m)+" "+m.Subject)
+	c.finish(m, nil, c.at)
+}
+
+func (c *clerk) expect(t *testing.T, want string) {
+	t.Helper()
+	if got := strings.Join(c.taken, ", "); got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+func TestAScriptThatRefusesEachOverGetsEachProblem(t *testing.T) {
+	c := newClerk("a", isProblem)
+	const problems = 3 * maxWaiting
+	for i := range problems {
+		c.see(failedQueue(i % (problems / 2)))
+	}
+	if len(c.taken) != problems || len(c.shared.Waiting) > maxOvertaken+1 || c.refusal == nil {
+		t.Errorf("it has taken %d problems, and %d messages wait because of %v", len(c.taken), len(c.shared.Waiting), c.refusal)
+	}
+}
+
+func TestAFullBookEndsWithThePresent(t *testing.T) {
+	c := newClerk("a", func(message) bool { return false })
+	for i := range maxWaiting {
+		c.see(failedQueue(i))
+	}
+	if len(c.shared.Waiting) != maxWaiting {
+		t.Errorf("%d messages wait", len(c.shared.Waiting))
+	}
+	c.accepts = acceptsAll
+	c.see(failedQueue("last"))
+	var want []string
+	for i := range maxWaiting / 2 {
+		want = append(want, fmt.Sprintf("+queue_failed %d, -queue_failed %d", i, i))
+	}
+	c.expect(t, strings.Join(want, ", ")+", +queue_failed last")
+}
+
+func TestAlarmsOfAnOlderLeaderAreNotRepeated(t *testing.T) {
+	c := newClerk("old", acceptsAll)
+	c.see(failedQueue(1), failedQueue(2))
+	c.see(failedQueue(2))
+	c.leader = "a"
+	c.see(failedQueue(2))
+	c.see()
+	c.expect(t, "-queue_failed 2")
+}
+
+func TestAlarmsAboutTheProgram(t *testing.T) {
+	about := func(device, cause string) api.Finding {
+		return api.Finding{Code: "alarm_failed", Level: api.LevelLook, Cause: cause, Subject: device}
+	}
+	c := newClerk("a", acceptsAll)
+	c.see(about("a", "alarm_failed"), about("b", "alarm_failed"), about("c", api.CauseAlarmWaits))
+	c.expect(t, "+alarm_failed b")
+}
+
+func TestABookOfAnotherClusterIsTheOldest(t *testing.T) {
+	c := newClerk("a", acceptsAll)
+	c.shared.Version = version{Cluster: "before the restore", Term: 50}
+	c.see(failedQueue(1))
+	c.adopt(book{Version: version{Cluster: "before the restore", Term: 51}}, "home", c.at)
+	c.see()
+	c.expect(t, "+queue_failed 1, -queue_failed 1")
+}
+
+func TestAlarmsOfTheSixthReleaseGoOn(t *testing.T) {
+	file := memory{path: "testdata/alarms-0.6.json"}
+	stored, err := file.load()
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := newClerk("a", acceptsAll)
+	c.resume(stored.Shared, stored.Own, c.at)
+	c.see(api.Finding{Code: "member_gone", Level: api.LevelLook, Cause: api.CauseAbsent, Subject: "5bd1", Device: "shed"})
+	c.expect(t, "-no_quorum ")
+	c.see()
+	c.expect(t, "-no_quorum , -member_missing shed")
+}
+
+func TestFormatOfMemory(t *testing.T) {
+	const want = `{"format":2,"shared":{"version":{"cluster":"c","term":3,"changes":4},"waiting":[{"code":"x","level":"","text":"t","over":true}]},` +
+		`"own":{"open":[{"code":"x","level":"","text":"t","alone":true}]}}`
+	x := api.Finding{Code: "x", Text: "t"}
+	file := memory{path: filepath.Join(t.TempDir(), "alarms.json")}
+	stored := file.store(books{
+		Shared: book{Version: version{"c", 3, 4}, Waiting: []message{{Finding: x, Over: true}}},
+		Own:    book{Open: []announced{{Finding: x, Alone: true}}},
+	})
+	text, read := os.ReadFile(file.path)
+	loaded, err := file.load()
+	if err := errors.Join(stored, read, err); err != nil || string(text) != want || string(encodeMemory(loaded)) != want {
+		t.Errorf("%s, loaded as %+v: %v", text, loaded, err)
+	}
+}
+
+func TestNoFileWithoutAnAlarm(t *testing.T) {
+	atASite(t, func(s *site) {
+		s.newLeads = true
+		s.pass(time.Minute)
+		for _, d := range s.members {
+			if _, err := os.Stat(d.file); !errors.Is(err, os.ErrNotExist) {
+				s.t.Errorf("%s: %v", d.name, err)
+			}
+		}
+	})
+}
