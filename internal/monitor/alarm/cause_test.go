@@ -78,7 +78,10 @@ func TestOneCauseForManyServices(t *testing.T) {
 		"it is off on a standby": {
 			[]faults{{notReady(everyService[:2], household.DockerOff)}, {notReady(everyService, household.DockerOff)}}, "no_standby", "+no_standby-no_standby",
 		},
-		"a disk fills up":       {[]faults{full, append(faults{{Device: standby, Report: household.DiskLow}}, full...)}, "data_stuck", "+data_stuck-data_stuck"},
+		"a disk fills up": {[]faults{full, append(faults{{Device: standby, Report: household.DiskLow}}, full...)}, "data_stuck", "+data_stuck-data_stuck"},
+		"a disk fills up on a standby that is not ready": {
+			[]faults{{notReady(everyService, household.DockerOff)}, full, {}}, "no_standby", "+no_standby+data_stuck-no_standby-data_stuck",
+		},
 		"the standby is absent": {[]faults{{absent(standby)}}, "member_missing no_standby", "+member_missing-member_missing"},
 		"the broker is off":     {[]faults{broker, broker[1:]}, "mqtt_disconnected", "+mqtt_disconnected-mqtt_disconnected"},
 		"two queues": {

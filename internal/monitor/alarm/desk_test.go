@@ -73,7 +73,7 @@ func TestAScriptThatRefusesEachOverGetsEachProblem(t *testing.T) {
 }
 
 func TestAFullBookEndsWithThePresent(t *testing.T) {
-	c := newClerk("a", func(message) bool { return false })
+	c := newClerk("a", refusesAll)
 	for i := range maxWaiting {
 		c.see(failedQueue(i))
 	}
@@ -87,6 +87,47 @@ func TestAFullBookEndsWithThePresent(t *testing.T) {
 		want = append(want, fmt.Sprintf("+queue_failed %d, -queue_failed %d", i, i))
 	}
 	c.expect(t, strings.Join(want, ", ")+", +queue_failed last")
+}
+
+func refusesAll(message) bool { return false }
+
+var lowDisk = api.Finding{Code: "disk_low", Level: api.LevelLook, Cause: api.CauseDiskFull, Subject: "a"}
+
+func TestTheClusterTakesOverAnAlarmOfOneDevice(t *testing.T) {
+	c := newClerk("", refusesAll)
+	c.see(lowDisk, failedQueue(1))
+	c.leader = "a"
+	c.see(lowDisk)
+	if len(c.shared.Open) != 1 || len(c.own.Open) != 0 {
+		t.Errorf("the books are %+v and %+v", c.shared, c.own)
+	}
+	c.accepts = acceptsAll
+	c.see()
+	c.expect(t, "+disk_low a, -disk_low a")
+}
+
+func TestAProblemFromBeforeTheStartMayHaveArrived(t *testing.T) {
+	before := newClerk("", refusesAll)
+	before.see(lowDisk)
+	c := newClerk("a", refusesAll)
+	c.resume(before.shared, before.own, c.at)
+	c.see()
+	c.accepts = acceptsAll
+	c.see()
+	c.expect(t, "+disk_low a, -disk_low a")
+}
+
+// A script matches an "over" to its problem by the code, the cause and the subject.
+func TestNoTwoOpenAlarmsLookAlike(t *testing.T) {
+	down := func(name, cause string) api.Finding {
+		return api.Finding{Code: "service_down", Level: api.LevelLook, Cause: cause, Subject: "b", Service: name}
+	}
+	c := newClerk("a", acceptsAll)
+	c.see(down("x", api.CauseAbsent))
+	c.see(down("x", api.CauseDockerOff))
+	c.see(down("x", api.CauseDockerOff), down("y", api.CauseAbsent))
+	c.see(down("y", api.CauseAbsent))
+	c.expect(t, "+service_down b")
 }
 
 func TestAlarmsOfAnOlderLeaderAreNotRepeated(t *testing.T) {
