@@ -90,7 +90,7 @@ func inGroup(t *testing.T, a *agent) func(string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if out, err := a.asNobody(t, info.Sys().(*syscall.Stat_t).Gid)("", "why"); err != nil || !strings.HasPrefix(out, "Everything is fine.") {
+		if out, err := a.asNobody(t, info.Sys().(*syscall.Stat_t).Gid)("", "why"); err != nil || !strings.HasPrefix(out, "The cluster works.") {
 			t.Errorf("in the group of the socket: %s, %v", out, err)
 		}
 	}

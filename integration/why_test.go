@@ -161,12 +161,19 @@ func awaitOneTruth(t *testing.T, net *lab.Network, fault string) (devices int) {
 // awaitWell waits until `edgeraft why` reports a healthy device, with the given words.
 func awaitWell(t *testing.T, a *agent, when string, words ...string) {
 	t.Helper()
-	words = append(words, "Everything is fine.")
 	// The finding about a second cluster takes the longest: it stays for two minutes after the last
 	// contact.
 	lab.Eventually(t, a.name()+" is well "+when, 3*time.Minute*slowness, func() error {
+		status, err := a.status()
+		if err != nil {
+			return err
+		}
+		verdict := "Everything is fine."
+		if len(status.Members) < 3 {
+			verdict = "The cluster works."
+		}
 		out, err := a.cli("", "why")
-		for _, word := range words {
+		for _, word := range append([]string{verdict}, words...) {
 			if err == nil && !strings.Contains(out, word) {
 				err = fmt.Errorf("it does not say %q", word)
 			}

@@ -21,7 +21,8 @@ var statusCommand = command{
 	name: "status", scope: scopeAgent, json: true,
 	summary: "say whether everything is fine, and show the devices",
 	details: "Exit code 1 means that a problem needs your attention. It is the same on every device that hears the leader.\n\n" +
-		"With --wait, exit code 0 means that the state of --until holds, and that a quorum has just answered.",
+		"With --wait, exit code 0 means that the state of --until holds, and that a quorum has just answered. With one or\n" +
+		"two devices, the state fine does not mean that a device may fail.",
 	example: "edgeraft status\nwatch edgeraft status      # refreshes until Ctrl-C\nedgeraft status --wait 2m --until member",
 	define: func(fs *flag.FlagSet) action {
 		verbose := fs.Bool("verbose", false, "also show addresses, log, storage and traffic, with their names in the JSON")

@@ -8,23 +8,30 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
-// AllFine is the verdict on a cluster in which nothing needs a person or a wait.
-const AllFine = "Everything is fine."
+const (
+	// AllFine is the verdict on a cluster in which nothing needs a person or a wait, and any one device may fail.
+	AllFine = "Everything is fine."
+	// Works is the verdict on a cluster that takes changes. It promises no redundancy.
+	Works = "The cluster works."
+)
 
 // leading returns the position of the finding of which the answer tells, or -1.
 func leading(all []api.Finding) int {
 	if len(all) == 0 {
 		return -1
 	}
-	switch first := all[0]; first.Level {
+	switch all[0].Level {
 	case api.LevelFine:
-		if !slices.Contains([]string{"service_stopped", "service_pinned", codeRedundancyUnknown}, first.Code) {
-			return -1
-		}
+		return slices.IndexFunc(all, limitsVerdict)
 	case api.LevelLook: // a lost quorum stops the services long before it needs a person
 		return max(slices.IndexFunc(all, lacksQuorum), 0)
 	}
 	return 0
+}
+
+// limitsVerdict reports whether a finding of the level fine belongs into the answer.
+func limitsVerdict(x api.Finding) bool {
+	return slices.Contains([]string{"service_stopped", "service_pinned", codeRedundancyUnknown}, x.Code)
 }
 
 func lacksQuorum(x api.Finding) bool { return x.Code == "no_quorum" || x.Code == "awaiting_quorum" }
@@ -33,7 +40,7 @@ func lacksQuorum(x api.Finding) bool { return x.Code == "no_quorum" || x.Code ==
 func answer(f *Facts, all []api.Finding) api.Answer {
 	first := leading(all)
 	if first < 0 {
-		return api.Answer{Level: api.LevelFine, Text: AllFine, Detail: f.about()}
+		return api.Answer{Level: api.LevelFine, Text: f.verdictWithoutTrouble(), Detail: f.about()}
 	}
 	reason := all[first]
 	a := api.Answer{Level: all[0].Level, Detail: reason.Text}
@@ -60,6 +67,13 @@ func answer(f *Facts, all []api.Finding) api.Answer {
 		a.Text = f.services()
 	}
 	return a
+}
+
+func (f *Facts) verdictWithoutTrouble() string {
+	if f.weak.reason != noWeakness {
+		return Works
+	}
+	return AllFine
 }
 
 // nothingHere claims nothing about the other devices, which may have a quorum among themselves.

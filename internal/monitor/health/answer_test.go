@@ -57,3 +57,27 @@ func TestFirstLineSaysWhatIsServed(t *testing.T) {
 		}
 	}
 }
+
+func TestFewDevicesOnlyWork(t *testing.T) {
+	two := status(func(s *api.Status) { s.Members = s.Members[:2] })
+	one := status(func(s *api.Status) {
+		s.Members = s.Members[:1]
+		s.Cluster.Leader = s.Node.ID
+	})
+	for detail, f := range map[string]*Facts{
+		"This is the only device.":               facts(one, locks(held(time.Hour))),
+		"But neither of the 2 devices may fail.": facts(two),
+	} {
+		want := api.Answer{Level: api.LevelFine, Text: "The cluster works.", Detail: detail}
+		if _, got := Judge(f); got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+}
+
+func TestANoteDoesNotHideADoubtFromTheAnswer(t *testing.T) {
+	all := []api.Finding{{Code: "stranger", Level: api.LevelFine}, {Code: codeRedundancyUnknown, Level: api.LevelFine, Text: "Not known."}}
+	if got := answer(facts(), all); got.Text == AllFine || got.Detail != "Not known." {
+		t.Errorf("%+v", got)
+	}
+}

@@ -111,7 +111,7 @@ func TestFineMeansThatAnyDeviceMayFail(t *testing.T) {
 	for seed := range uint64(3000) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		f := facts(five)
-		n := 3 + r.IntN(3)
+		n := 2 + r.IntN(4)
 		f.Status.Members = f.Status.Members[:n]
 		for range r.IntN(5) {
 			follower := (2 + r.IntN(n-1)) % n

@@ -73,7 +73,7 @@ func states() map[string]state {
 		"silent":       {"No word from attic.", three().lock("zigbee2mqtt", "attic", 41*hour, zigbee...).away("attic", api.MemberSilent, 8*time.Second)},
 		"missing":      {"All 3 services run.", withData(moved(three().away("attic", api.MemberMissing, 14*minute)))},
 		"quorum":       {"No service runs here.", noQuorum},
-		"two":          {"Everything is fine.", newTestCluster("attic", "kitchen").lock("home-assistant", "kitchen", 27*day).lock("zigbee2mqtt", "attic", 41*hour).event(41*hour, "zigbee2mqtt was assigned to attic.")},
+		"two":          {"The cluster works.", newTestCluster("attic", "kitchen").lock("home-assistant", "kitchen", 27*day).lock("zigbee2mqtt", "attic", 41*hour).event(41*hour, "zigbee2mqtt was assigned to attic.")},
 		"twelve":       {"All 9 services run.", twelve},
 		"eleven":       {"8 of 11 services run.", crowded(11)},
 		"hundred":      {"97 of 100 services run.", crowded(100)},
