@@ -31,10 +31,11 @@ func dataOutdated(f *Facts, s service.Status) []found {
 			continue
 		}
 		x = x.showing(s)
-		x.also = []api.Step{{Text: "Only if that copy is lost for good, give up all later changes:", Command: s.UseCommand()}}
 		if slices.Contains(s.Outdated, name) { // the cluster still lists it, but the device knows better
+			x.also = []api.Step{{Text: "To start with a copy as it is now, and give up any later changes:", Command: s.UseCommand()}}
 			continue
 		}
+		x.also = []api.Step{{Text: "Only if that copy is lost for good, give up all later changes:", Command: s.UseCommand()}}
 		if m.State == api.MemberAlive {
 			x.detail += fmt.Sprintf(" Make %s ready to run %s, which loses nothing.", m.Name, s.Name)
 		} else {

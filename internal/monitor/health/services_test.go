@@ -276,3 +276,20 @@ func TestACrashLoopThatHasJustMovedIsNotFine(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyALostCopyIsGivenUp(t *testing.T) {
+	for outdated, lost := range map[string]bool{"attic": true, "cellar": false} {
+		all, _ := Judge(redis(func(s *service.Status) {
+			s.State = api.ServiceStarting
+			s.Device = ""
+			s.Down = downFor
+			s.Standbys = []api.Standby{{DeviceName: outdated, Reason: "its copy is not current"}}
+			s.CurrentOn = []string{"cellar"}
+			s.Outdated = []string{outdated}
+		}))
+		step := all[0].Also[0]
+		if strings.Contains(step.Text, "lost for good") != lost || step.Command != "sudo edgeraft data use redis "+outdated {
+			t.Errorf("the current copy is on cellar, and the step is %+v", step)
+		}
+	}
+}
