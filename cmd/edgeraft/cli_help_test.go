@@ -129,3 +129,10 @@ func TestMistypedWordsGetAHint(t *testing.T) {
 		}
 	}
 }
+
+func TestOverviewLeadsNewcomersToInitAndJoin(t *testing.T) {
+	steps := regexp.MustCompile(`(?s)New here\?.* init.* join.* service add`)
+	if overview := helpOf(t, "--help"); !steps.MatchString(overview) {
+		t.Errorf("a service needs a cluster first:\n%s", overview)
+	}
+}
