@@ -1510,7 +1510,7 @@ components:
         role: {type: string, description: "`voter` or `learner`."}
         leader: {type: boolean, description: It is the leader.}
         self: {type: boolean, description: It is this device.}
-        address: {type: string, description: The address at which this device reaches it.}
+        address: {type: string, description: "The address at which this device reaches it. For this device itself, one at which it listens for UDP."}
         transport: {type: string, description: The transport by which this device reaches it.}
         state: {type: string, description: "[Whether it is heard](reference/findings.md#a-device-that-is-not-heard): `alive`, `restarting`, `silent`, `missing` or `gone`."}
         since: {type: string, description: "When it was last heard, in the format of RFC 3339. It is absent while the member is alive."}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -25,7 +26,7 @@ var statusCommand = command{
 		"two devices, the state fine does not mean that a device may fail.",
 	example: "edgeraft status\nwatch edgeraft status      # refreshes until Ctrl-C\nedgeraft status --wait 2m --until member",
 	define: func(fs *flag.FlagSet) action {
-		verbose := fs.Bool("verbose", false, "also show addresses, log, storage and traffic, with their names in the JSON")
+		verbose := fs.Bool("verbose", false, "also show IDs, paths, log, storage and traffic, with their names in the JSON")
 		wait := waitFlag(fs, "wait at most this `TIME` for the state of --until")
 		until := fs.String("until", string(goalFine), "the `STATE` for --wait: fine, or member")
 		return func(ctx context.Context, inv *invocation) error {
@@ -85,7 +86,7 @@ func printMembers(out io.Writer, members []api.Member) {
 		slices.ContainsFunc(members, func(m api.Member) bool { return m.Leader })
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "NAME\tID\tROLE\tSTATE\tPATH\tRTT\tLAG\tHEARD")
-	for _, m := range members {
+	for _, m := range health.ByName(members) {
 		name, role, contact, lag := format.Printable(m.Name), format.Printable(m.Role), lastContact(m.LastContactMS), "-"
 		if m.Leader {
 			role += ", leader"

@@ -60,6 +60,9 @@ func printAdvice(out io.Writer, f api.Finding, width int) {
 	}
 }
 
+// allDetails ends a screen that leaves something out.
+const allDetails = "All details: sudo edgeraft status | less"
+
 // linesAroundTitles are an empty line, the count, and the command.
 const linesAroundTitles = 3
 
@@ -83,7 +86,7 @@ func printTitles(out io.Writer, findings []api.Finding, width, room int) {
 		}
 	}
 	if len(findings) > 0 {
-		fmt.Fprintf(out, "And %d more, with %d to act on.\n", len(findings), urgent)
+		fmt.Fprintf(out, "Findings left out: %d, with %d to act on.\n", len(findings), urgent)
 	}
-	fmt.Fprintln(out, "All details: sudo edgeraft status | less")
+	fmt.Fprintln(out, allDetails)
 }

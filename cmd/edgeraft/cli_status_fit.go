@@ -13,12 +13,13 @@ import (
 // leastRows is what each table keeps on a terminal that is too low for all.
 const leastRows = 3
 
-// fitTables returns the tables of a status in at most room lines, as far as leastRows allows.
-func fitTables(s api.Status, now time.Time, width, room int) (text string, whole bool) {
+// fitTables returns the tables of a status in at most room lines, as far as leastRows allows. It counts the rows that
+// are left out.
+func fitTables(s api.Status, now time.Time, width, room int) (string, int) {
 	rows := max(room, leastRows)
 	for {
 		shown, hidden := withRows(s, rows)
-		text = ""
+		text := ""
 		for _, table := range tablesOf(shown, now) {
 			text += "\n" + dropColumns(table, width)
 		}
@@ -26,7 +27,7 @@ func fitTables(s api.Status, now time.Time, width, room int) (text string, whole
 			text += fmt.Sprintf("Rows left out: %d.\n", hidden)
 		}
 		if countLines(text, width) <= room || rows == leastRows {
-			return text, text == wholeTables(s, now)
+			return text, hidden
 		}
 		rows--
 	}

@@ -15,8 +15,12 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
-// maxNameColumn limits the characters of a name in the list of devices.
-const maxNameColumn = 28
+// These limit the characters of a cell in the table of devices.
+const (
+	maxNameColumn    = 28
+	maxOwnNameColumn = 24 // "(this device)" follows it
+	maxReleaseColumn = 20 // a build between two releases has a version of over 40
+)
 
 // printStatus prints the whole status.
 func printStatus(out io.Writer, s api.Status, now time.Time, width int) {
@@ -44,19 +48,22 @@ func fitStatus(out io.Writer, s api.Status, now time.Time, width, height int) {
 
 	fmt.Fprint(out, top.String())
 	room := height - 1 - countLines(top.String()+past, width) // the prompt takes a line
-	everything := wholeTables(s, now) + details.String() + foot.String()
+	below := details.String() + foot.String()
 	if height == 0 {
-		fmt.Fprint(out, everything, past)
+		fmt.Fprint(out, wholeTables(s, now), below, past)
 		return
 	}
-	tables, whole := fitTables(s, now, width, room-linesAroundTitles)
+	tables, hidden := fitTables(s, now, width, room-linesAroundTitles)
 	room -= countLines(tables, width)
-	if whole && countLines(details.String()+foot.String(), width) <= room {
-		fmt.Fprint(out, everything, past)
-		return
+	if tables != wholeTables(s, now) {
+		below += allDetails + "\n"
 	}
 	fmt.Fprint(out, tables)
-	printTitles(out, layout.Rest[layout.Repeated:], width, room)
+	if hidden == 0 && countLines(below, width) <= room {
+		fmt.Fprint(out, below)
+	} else {
+		printTitles(out, layout.Rest[layout.Repeated:], width, room)
+	}
 	fmt.Fprint(out, past)
 }
 
@@ -112,38 +119,39 @@ func bridgeSummary(b api.Bridge) string {
 	return text + "."
 }
 
-// printDevices prints the name and the state of each device, and the start of an absence.
+// printDevices prints a row for each device. SINCE is the last column, because a narrow terminal drops that first, and a
+// finding has the start of an absence, too.
 func printDevices(out io.Writer, members []api.Member, now time.Time) {
-	wide := len("DEVICE")
-	names := make([]string, len(members))
-	for i, m := range members {
-		name := []rune(format.Printable(m.Name))
-		if len(name) > maxNameColumn {
-			name = append(name[:maxNameColumn-1], '…')
+	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "DEVICE\tSTATE\tADDRESS\tRELEASE\tSINCE")
+	for _, m := range health.ByName(members) {
+		name := cell(m.Name, maxNameColumn)
+		if m.Self {
+			name = cell(m.Name, maxOwnNameColumn) + " (this device)"
 		}
-		names[i] = string(name)
-		wide = max(wide, len(name))
-	}
-	row := func(name, state, since string) {
-		fmt.Fprintln(out, strings.TrimRight(fmt.Sprintf("%-*s  %-10s  %s", wide, name, state, since), " "))
-	}
-	row("DEVICE", "STATE", "SINCE")
-	for i, m := range members {
-		state, since := m.State, ""
+		state := m.State
 		if m.Leader {
 			state = "leads"
 		}
+		if m.Drained {
+			state += ", drained"
+		}
+		since := "-"
 		if t, err := time.Parse(time.RFC3339, m.Since); err == nil {
 			since = format.Clock(t, now)
 		}
-		if m.Self {
-			since = strings.TrimSpace(since + " (this device)")
-		}
-		if m.Drained {
-			since = strings.TrimSpace(since + " (drained)")
-		}
-		row(names[i], format.Printable(state), since)
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", name, orDash(state), orDash(health.AddressOf(m)), cell(m.Version, maxReleaseColumn), since)
 	}
+	table.Flush()
+}
+
+// cell is orDash with at most limit characters.
+func cell(text string, limit int) string {
+	letters := []rune(orDash(text))
+	if len(letters) > limit {
+		letters = append(letters[:limit-1], '…')
+	}
+	return string(letters)
 }
 
 // printLocks prints the owner of each lock and the start of its ownership.

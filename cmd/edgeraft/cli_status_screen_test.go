@@ -20,9 +20,9 @@ func TestStatusScreenShowsServices(t *testing.T) {
 		},
 	}
 	const want = `
-DEVICE     STATE       SINCE
-pi (aaaa)  alive
-pi (bbbb)  alive       (drained)
+DEVICE     STATE           ADDRESS  RELEASE  SINCE
+pi (aaaa)  alive           -        -        -
+pi (bbbb)  alive, drained  -        -        -
 
 SERVICE  STATE            DEVICE     SINCE  ADDRESS      READY
 redis    failing, pinned  pi (aaaa)  02:27  192.168.1.5  -
@@ -81,7 +81,7 @@ func TestVerdictStaysOnTheScreen(t *testing.T) {
 	if n := countLines(screen.String(), 80); n > 23 {
 		t.Errorf("%d lines push the verdict out:\n%s", n, &screen)
 	}
-	for _, want := range []string{"No service runs.\nTrouble 0.\n", "$ cure 0\n", "\nkitchen", "\nwiki4 ", "\n\nTrouble 1.\n", "And 27 more, with 27 to act on.", "past: 24."} {
+	for _, want := range []string{"No service runs.\nTrouble 0.\n", "$ cure 0\n", "\nkitchen", "\nwiki4 ", "\n\nTrouble 1.\n", "Findings left out: 27, with 27 to act on.", "past: 24."} {
 		if !strings.Contains(screen.String(), want) {
 			t.Errorf("no %q in\n%s", want, &screen)
 		}
@@ -126,5 +126,37 @@ func TestLongTablesKeepTheTroubledRows(t *testing.T) {
 		if strings.Contains(screen.String(), "READY") != (width == 80) {
 			t.Errorf("wrong columns for a width of %d:\n%s", width, &screen)
 		}
+	}
+}
+
+func threeDevices() api.Status {
+	return api.Status{Members: []api.Member{
+		{ID: "a", Name: "raspberrypi-kitchen", State: api.MemberAlive, Leader: true, Self: true, Address: "192.168.178.121:7521", Version: "0.7.0"},
+		{ID: "b", Name: "Shed", State: api.MemberAlive, Transport: "mqtt", Address: "mqtt://broker:1883", Version: "0.6.0"},
+		{ID: "c", Name: "attic", State: api.MemberRestarting, Address: "[fd00::2]:7521", Since: "2020-01-02T12:00:00Z"},
+	}}
+}
+
+func TestDevicesAreSortedByNameWithAddressAndRelease(t *testing.T) {
+	const want = `
+DEVICE                             STATE       ADDRESS          RELEASE
+attic                              restarting  fd00::2          -
+raspberrypi-kitchen (this device)  leads       192.168.178.121  0.7.0
+Shed                               alive       via MQTT         0.6.0
+`
+	var screen strings.Builder
+	fitStatus(&screen, threeDevices(), time.Now(), 80, 24)
+	if !strings.Contains(screen.String(), want) {
+		t.Errorf("got\n%s\nwant in it%s", &screen, want)
+	}
+}
+
+func TestANarrowTerminalKeepsTheAdvice(t *testing.T) {
+	s := threeDevices()
+	s.Findings = []api.Finding{{Level: api.LevelFine, Text: "A note.", Next: "its command"}}
+	var screen strings.Builder
+	fitStatus(&screen, s, time.Now(), 50, 24)
+	if !strings.HasSuffix(screen.String(), "A note.\n  $ its command\n"+allDetails+"\n") {
+		t.Errorf("got\n%s", &screen)
 	}
 }

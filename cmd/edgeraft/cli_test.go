@@ -23,9 +23,9 @@ const members = `[
 
 const membersTable = "" +
 	"NAME            ID        ROLE           STATE    PATH               RTT  LAG  HEARD\n" +
-	"kitchen (self)  aaaabbbb  voter, leader  alive    -                  -    -    -\n" +
 	"attic           aaaabbbb  voter          missing  udp 10.0.0.2:7521  -    4    120ms ago\n" +
-	"cel\\x1b[31mlar  eeeeffff  learner        alive    -                  -    -    never\n"
+	"cel\\x1b[31mlar  eeeeffff  learner        alive    -                  -    -    never\n" +
+	"kitchen (self)  aaaabbbb  voter, leader  alive    -                  -    -    -\n"
 
 const status = `{"answer":{"level":"fine","text":"Everything is fine.","detail":"3 devices, and kitchen leads."},"findings":[],"version":"v1","uptime_ms":61000,
  "node":{"id":"aaaabbbbccccdddd","name":"kitchen","state":"member","role":"leader","term":3,"commit":17,"applied":17,"last":18,"stable":18,"pid":1},
@@ -208,10 +208,10 @@ func TestStatus(t *testing.T) {
 	want := `Everything is fine.
 3 devices, and kitchen leads.
 
-DEVICE          STATE       SINCE
-kitchen         leads       (this device)
-attic           missing     2020-01-02
-cel\x1b[31mlar  alive
+DEVICE                 STATE    ADDRESS   RELEASE  SINCE
+attic                  missing  10.0.0.2  -        2020-01-02
+cel\x1b[31mlar         alive    -         -        -
+kitchen (this device)  leads    -         -        -
 
 Storage: 12 keys, 20 KiB.
 `

@@ -59,8 +59,7 @@ func (a *agent) OpenPage(ctx context.Context, port int) (api.Page, error) {
 		return page, err
 	}
 	page.Token, _ = a.Token()
-	// A link with a virtual IP would lead to another device after a failover, or nowhere.
-	addresses := slices.DeleteFunc(discovery.Addresses(a.cfg.UDP.Interfaces), vip.IsVirtual)
+	addresses := a.ownAddresses()
 	if len(addresses) == 0 {
 		addresses = []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1})}
 	}
@@ -72,6 +71,11 @@ func (a *agent) OpenPage(ctx context.Context, port int) (api.Page, error) {
 		page.Links = append(page.Links, link)
 	}
 	return page, nil
+}
+
+// ownAddresses leaves out virtual IPs, which lead to another device after a failover, or nowhere.
+func (a *agent) ownAddresses() []netip.Addr {
+	return slices.DeleteFunc(discovery.Addresses(a.cfg.UDP.Interfaces), vip.IsVirtual)
 }
 
 // showPage opens the web page at its present port, or closes it. Both healthTask and OpenPage call it. Without

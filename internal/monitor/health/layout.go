@@ -1,6 +1,7 @@
 package health
 
 import (
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -119,4 +120,23 @@ func WithoutAbsences(s api.Service, members []api.Member) api.Service {
 	}
 	s.Standbys = slices.DeleteFunc(slices.Clone(s.Standbys), func(b api.Standby) bool { return isAway(b.Device) })
 	return s
+}
+
+// ByName returns a copy of members in the order for people. A status has them in the order of their IDs.
+func ByName(members []api.Member) []api.Member {
+	return slices.SortedStableFunc(slices.Values(members), func(a, b api.Member) int {
+		return strings.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name))
+	})
+}
+
+// AddressOf returns the IP address of a member for people, or "" if it is not known. A status has the broker's
+// address for a member that this device reaches through MQTT.
+func AddressOf(m api.Member) string {
+	if a, err := netip.ParseAddrPort(m.Address); err == nil {
+		return a.Addr().Unmap().String()
+	}
+	if m.Transport == "mqtt" {
+		return "via MQTT"
+	}
+	return ""
 }

@@ -52,7 +52,7 @@ func newTestCluster(names ...string) *testCluster {
 	}
 	for i, name := range names {
 		h.Status.Members = append(h.Status.Members, api.Member{ID: name, Name: name, Role: "voter", Leader: i == 0, Self: i == len(names)-1,
-			State: api.MemberAlive, Address: fmt.Sprintf("192.168.1.%d:7521", 21+i), CardYears: float64(9 + i*5%11)})
+			State: api.MemberAlive, Address: fmt.Sprintf("192.168.1.%d:7521", 21+i), Version: h.Status.Version, CardYears: float64(9 + i*5%11)})
 	}
 	for i := range history.Minutes {
 		noise := float64(i*7919%13) / 10

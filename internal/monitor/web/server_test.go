@@ -197,3 +197,10 @@ func TestPortInUse(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestViewHasDevicesByNameWithAddressAndRelease(t *testing.T) {
+	got := (&viewer{}).view(newTestCluster("Cellar", "attic").Facts).Members[0]
+	if got.Name+" "+got.Address+" "+got.Release != "attic 192.168.1.22 1.4.0" {
+		t.Errorf("%+v", got)
+	}
+}

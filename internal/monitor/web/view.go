@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
-	"sort"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -75,7 +74,9 @@ type Member struct {
 	Since     int64   `json:"since,omitempty"`
 	Away      []Span  `json:"away"`
 	CardYears float64 `json:"card_years,omitempty"`
-	Host      string  `json:"host,omitempty"` // the IP address as URLs write it, with brackets for IPv6
+	Host      string  `json:"host,omitempty"`    // the IP address as URLs write it, with brackets for IPv6
+	Address   string  `json:"address,omitempty"` // for people
+	Release   string  `json:"release,omitempty"`
 }
 
 // Lock is a service with its lock.
@@ -175,8 +176,10 @@ func (v *viewer) view(f Facts) View {
 		v.measured, v.measuredAt = f.Measured, f.Now
 	}
 	out.Measured = v.measured
-	for _, m := range s.Members {
+	for _, m := range health.ByName(s.Members) {
 		one := Member{Name: m.Name, Self: m.Self, Leader: m.Leader, State: m.State, Drained: m.Drained, Away: spans(f.Past.Away[m.ID]), CardYears: m.CardYears, Host: Host(m.Address)}
+		one.Address = health.AddressOf(m)
+		one.Release = m.Version
 		if since, err := time.Parse(time.RFC3339, m.Since); err == nil {
 			one.Since = since.UnixMilli()
 			if n := len(one.Away); n == 0 || one.Away[n-1].Until != 0 { // without a leader the history does not grow
@@ -185,7 +188,6 @@ func (v *viewer) view(f Facts) View {
 		}
 		out.Members = append(out.Members, one)
 	}
-	sort.SliceStable(out.Members, func(i, j int) bool { return out.Members[i].Name < out.Members[j].Name })
 	for _, x := range s.Services {
 		l, _ := service.LockOf(s, x.Name)
 		state := l.Name + " " + l.State + " " + l.Owner
