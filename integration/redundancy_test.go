@@ -102,7 +102,7 @@ func TestASpareBrokerCountsOnlyIfItAnswersElsewhere(t *testing.T) {
 func TestCertificatesThatExpire(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 4)
-	b := newBroker(t, net, 4, true) // its certificates last for 30 days
+	b := newBroker(t, net, 4, true) // its certificates are a year old, and have 30 days left
 	b.start()
 	alarms := newAlarmLog(t)
 	settings := append(b.settings("mqtt"), alarms.setting(), "EDGERAFT_MQTT_EXPIRY_WARNING=31d")

@@ -146,28 +146,31 @@ func (a Access) read() (password []byte, secure *tls.Config, err error) {
 	return password, secure, nil
 }
 
-// dial connects to one of the broker's addresses within dialTimeout. expires is the end of the
-// broker's certificate.
-func (b broker) dial(ctx context.Context, addrs []netip.Addr, secure *tls.Config) (c net.Conn, expires time.Time, err error) {
+// validity is the period of a broker's certificate. It is zero without TLS.
+type validity struct{ begins, expires time.Time }
+
+// dial connects to one of the broker's addresses within dialTimeout.
+func (b broker) dial(ctx context.Context, addrs []netip.Addr, secure *tls.Config) (c net.Conn, valid validity, err error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	_, port, _ := net.SplitHostPort(b.address) // parseBroker has joined them
 	c, err = resolve.Dial(ctx, addrs, port)
 	if err != nil {
-		return nil, expires, err
+		return nil, valid, err
 	}
 	if b.tls {
 		secure.ServerName = b.host
 		encrypted := tls.Client(c, secure)
 		if err := encrypted.HandshakeContext(ctx); err != nil {
 			c.Close()
-			return nil, expires, err
+			return nil, valid, err
 		}
-		expires = encrypted.ConnectionState().PeerCertificates[0].NotAfter
+		certificate := encrypted.ConnectionState().PeerCertificates[0]
+		valid = validity{certificate.NotBefore, certificate.NotAfter}
 		c = encrypted
 	}
 	if b.web != nil {
 		c, err = upgrade(ctx, c, b.web)
 	}
-	return c, expires, err
+	return c, valid, err
 }

@@ -22,12 +22,12 @@ import (
 // client is an MQTT connection to a broker, after the login.
 type client struct {
 	*paho.Client
-	conn    *conn
-	pinger  pinger
-	ack     *paho.Connack
-	ended   chan error  // gets the first reason for the end of the connection
-	echoes  chan string // gets the topics on which messages of testRights came back
-	expires time.Time   // the end of the broker's certificate; zero without TLS
+	conn   *conn
+	pinger pinger
+	ack    *paho.Connack
+	ended  chan error  // gets the first reason for the end of the connection
+	echoes chan string // gets the topics on which messages of testRights came back
+	valid  validity
 
 	downgraded atomic.Bool // see Connection.Downgraded
 }
@@ -51,11 +51,11 @@ func (a Access) connectFor(ctx context.Context, url string, packet *paho.Connect
 	}
 	var c *client
 	err = resolve.Reach(ctx, b.host, func(addrs []netip.Addr) (netip.Addr, error) {
-		raw, expires, err := b.dial(ctx, addrs, secure)
+		raw, valid, err := b.dial(ctx, addrs, secure)
 		if err != nil {
 			return netip.Addr{}, err
 		}
-		c = newClient(raw, expires, maxPayload, received)
+		c = newClient(raw, valid, maxPayload, received)
 		err = a.logIn(ctx, c, b, packet, password)
 		if err != nil && !has[refusal](err) {
 			return netip.Addr{}, err
@@ -71,8 +71,8 @@ func (a Access) connectFor(ctx context.Context, url string, packet *paho.Connect
 	return c, nil
 }
 
-func newClient(raw net.Conn, expires time.Time, maxPayload int, received func(*client, *paho.Publish)) *client {
-	c := &client{conn: newConn(raw), ended: make(chan error, 1), echoes: make(chan string, maxEchoes), expires: expires}
+func newClient(raw net.Conn, valid validity, maxPayload int, received func(*client, *paho.Publish)) *client {
+	c := &client{conn: newConn(raw), ended: make(chan error, 1), echoes: make(chan string, maxEchoes), valid: valid}
 	c.pinger = pinger{paho.NewDefaultPinger(), c.end}
 	// On a slow link, the answer to a ping may wait behind a large message. So all bytes count as an answer.
 	c.conn.received = c.pinger.PingResp
@@ -109,11 +109,11 @@ func (a Access) logIn(ctx context.Context, c *client, b broker, packet *paho.Con
 	defer cancel()
 	c.ack, err = c.Connect(ctx, packet)
 	if c.ack != nil && c.ack.ReasonCode >= codeFirstError {
-		return faultError{loginFault(c.ack.ReasonCode), a.refusedLogin(c.ack), c.expires}
+		return faultError{loginFault(c.ack.ReasonCode), a.refusedLogin(c.ack), c.valid}
 	} else if errors.Is(err, errOldBroker) {
-		return faultError{FaultProtocol, errOldBroker, c.expires}
+		return faultError{FaultProtocol, errOldBroker, c.valid}
 	} else if err != nil {
-		return faultError{FaultEnded, unanswered(b, err), c.expires}
+		return faultError{FaultEnded, unanswered(b, err), c.valid}
 	}
 	return nil
 }

@@ -49,6 +49,7 @@ type Examination struct {
 	Broker  string
 	Fault   Fault
 	Err     error         // nil for NoFault and FaultRights
+	Begins  time.Time     // the start of the broker's certificate; zero without TLS
 	Expires time.Time     // the end of the broker's certificate; zero without TLS
 	Refused []string      // refused operations, such as "to publish to a/b: not authorized"
 	Silent  []string      // topics from which the client's accepted publications did not come back
@@ -90,10 +91,14 @@ func tryLogin(ctx context.Context, access Access, url string, self raft.NodeID) 
 	})
 	if x.Took = time.Since(began); err != nil {
 		fault, _ := errors.AsType[faultError](err)
-		x.Fault, x.Err, x.Expires = fault.Fault, err, fault.expires
+		x.Fault = fault.Fault
+		x.Err = err
+		x.Begins = fault.valid.begins
+		x.Expires = fault.valid.expires
 		return nil, x
 	}
-	x.Expires = c.expires
+	x.Begins = c.valid.begins
+	x.Expires = c.valid.expires
 	x.Local = c.conn.isLocal()
 	// Such a broker refuses the retained will of an agent (MQTT 5 §3.2.2.3.5).
 	if p := c.ack.Properties; p != nil && !p.RetainAvailable {
@@ -129,7 +134,7 @@ func examine(ctx context.Context, access Access, cluster, url string) Examinatio
 type faultError struct {
 	Fault
 	error
-	expires time.Time // the end of the broker's certificate, if it is known
+	valid validity // zero before the handshake has succeeded
 }
 
 func (e faultError) Unwrap() error { return e.error }
@@ -145,7 +150,7 @@ var nextSteps = map[Fault]string{
 // Error implements error. With TLS 1.3 a broker checks this device's certificate after the handshake,
 // and may close the connection without a reason.
 func (e faultError) Error() string {
-	if e.Fault == FaultEnded && !e.expires.IsZero() {
+	if e.Fault == FaultEnded && !e.valid.expires.IsZero() {
 		return e.error.Error() + "; if the broker asks for a certificate, it may not accept the one of this device (mqtt.cert_file, mqtt.key_file)"
 	}
 	return e.error.Error() + nextSteps[e.Fault]

@@ -116,6 +116,9 @@ func TestExamineFaults(t *testing.T) {
 		if x[0].Fault == FaultEnded && strings.HasPrefix(x[0].Broker, "mqtts") != !x[0].Expires.IsZero() {
 			t.Errorf("%s: certificate until %v", name, x[0].Expires)
 		}
+		if x[0].Begins.IsZero() != x[0].Expires.IsZero() {
+			t.Errorf("%s: certificate from %v until %v", name, x[0].Begins, x[0].Expires)
+		}
 	}
 	denied := &fs.PathError{Op: "open", Path: "/k", Err: fs.ErrPermission}
 	if f := fileFault(fmt.Errorf("read the key: %w", denied)); f != FaultDenied {

@@ -78,7 +78,7 @@ func (t *certificateTask) follow(ctx context.Context, i int) {
 			c := source.describe(raw)
 			t.record(i, c)
 			pause = source.pace.Stretch(certificateEvery)
-			if c.EndsWithin(t.notice+pause, time.Now()) {
+			if c.NeedsRenewal(t.notice, time.Now().Add(pause)) {
 				pause = source.pace.Stretch(certificateSoon)
 			}
 		}
@@ -90,7 +90,7 @@ func (t *certificateTask) follow(ctx context.Context, i int) {
 
 func (s certificateSource) describe(c *x509.Certificate) health.Certificate {
 	id := fmt.Sprintf("%.8x", sha256.Sum256(c.Raw))
-	return health.Certificate{Broker: s.broker, File: s.file, ID: id, Name: fmt.Sprintf("%.100s", c.Subject), End: c.NotAfter}
+	return health.Certificate{Broker: s.broker, File: s.file, ID: id, Name: fmt.Sprintf("%.100s", c.Subject), Begin: c.NotBefore, End: c.NotAfter}
 }
 
 func (t *certificateTask) record(i int, c health.Certificate) {

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// usualExpiryWarning comes after the automatic renewal of a certificate for 90 days, when 30 are left.
+	// usualExpiryWarning leaves a person time to renew a certificate by hand.
 	usualExpiryWarning = 21 * 24 * time.Hour
 	maxExpiryWarning   = 365 * 24 * time.Hour
 )

@@ -29,7 +29,7 @@ var Settings = []Setting{
 	{"mqtt.ca_file", "file with the certificates (PEM) that the broker's certificate is checked with (none: those of the system)", func(c *Config) any { return &c.MQTT.CAFile }, checkCAFile},
 	{"mqtt.cert_file", "file with this device's certificate (PEM) for the broker", func(c *Config) any { return &c.MQTT.CertFile }, checkCertFile},
 	{"mqtt.key_file", "file with the private key (PEM) of mqtt.cert_file, mode 0600", func(c *Config) any { return &c.MQTT.KeyFile }, checkCertKeyFile},
-	{"mqtt.expiry_warning", "time before its end from which a certificate is a finding (0s: never)", func(c *Config) any { return &c.MQTT.ExpiryWarning }, checkExpiryWarning},
+	{"mqtt.expiry_warning", "time before its end from which a certificate is a finding, but at most a quarter of its life (0s: never)", func(c *Config) any { return &c.MQTT.ExpiryWarning }, checkExpiryWarning},
 	{"mqtt.keepalive", "keep-alive interval of the connection to the broker (0s: chosen by the agent)", func(c *Config) any { return &c.MQTT.KeepAlive }, checkKeepAlive},
 	{"peers", "addresses (host or host:port) of other devices, if the search does not find them", func(c *Config) any { return &c.Peers }, checkPeers},
 	{"discovery", "search for devices on the local network: mdns or off", func(c *Config) any { return &c.Discovery }, oneOf(func(c *Config) string { return c.Discovery }, discoveryMDNS, DiscoveryOff)},

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/mqttcomms"
 )
 
@@ -55,16 +56,21 @@ func judgeBroker(x mqttcomms.Examination, s Subject, now time.Time) []Finding {
 	default:
 		out = append(out, brokerFinding(x, s, fmt.Sprint(x.Err)))
 	}
-	if left := x.Expires.Sub(now); !x.Expires.IsZero() && x.Fault != mqttcomms.FaultExpired && left < s.ExpiryWarning {
+	hasValidCertificate := !x.Expires.IsZero() && x.Fault != mqttcomms.FaultExpired
+	if hasValidCertificate && s.needsRenewal(x.Begins, x.Expires, now) {
 		out = append(out, say(Warning, "its certificate expires on %s; after that no device connects", x.Expires.UTC().Format(time.DateOnly)).do("give the broker a new one before that"))
 	}
 	return out
 }
 
+func (s Subject) needsRenewal(begin, end, now time.Time) bool {
+	return health.Certificate{Begin: begin, End: end}.NeedsRenewal(s.ExpiryWarning, now)
+}
+
 // ownCertificate leaves a file that cannot be read to judgeBroker.
 func ownCertificate(s Subject) []Finding {
 	c, _ := s.Brokers.OwnCertificate()
-	if c == nil || time.Until(c.NotAfter) >= s.ExpiryWarning {
+	if c == nil || !s.needsRenewal(c.NotBefore, c.NotAfter, time.Now()) {
 		return nil
 	}
 	end := c.NotAfter.UTC().Format(time.DateOnly)

@@ -320,6 +320,10 @@ func TestJudgeBroker(t *testing.T) {
 	if fs := judgeBroker(well, Subject{ExpiryWarning: soon}, now); len(fs) != 2 || fs[1].Level != Warning {
 		t.Errorf("expires soon: %+v", fs)
 	}
+	well.Begins = now.Add(-2 * soon)
+	if fs := judgeBroker(well, Subject{ExpiryWarning: soon}, now); len(fs) != 1 {
+		t.Errorf("a third of its life is left: %+v", fs)
+	}
 }
 
 func TestAnInterfaceTooManyIsAWarning(t *testing.T) {

@@ -13,12 +13,13 @@ type Certificate struct {
 	Broker, File string
 	ID           string // the same on all devices
 	Name         string // its subject
-	End          time.Time
+	Begin, End   time.Time
 }
 
-// EndsWithin reports whether it is time for a warning.
-func (c Certificate) EndsWithin(notice time.Duration, now time.Time) bool {
-	return c.End.Sub(now) < notice
+// NeedsRenewal reports whether it is time for a warning. Tools such as Certbot renew a certificate when a third of
+// its life is left, so the notice is at most a quarter of that life.
+func (c Certificate) NeedsRenewal(notice time.Duration, now time.Time) bool {
+	return c.End.Sub(now) < min(notice, c.End.Sub(c.Begin)/4)
 }
 
 // certificateExpires says nothing by a clock that is known to be wrong, which has its own finding.
@@ -27,7 +28,7 @@ func certificateExpires(f *Facts) (all []found) {
 		return nil
 	}
 	for _, c := range f.Device.Certificates {
-		if c.EndsWithin(f.Device.CertificateNotice, f.Now) {
+		if c.NeedsRenewal(f.Device.CertificateNotice, f.Now) {
 			all = append(all, f.aboutCertificate(c))
 		}
 	}
