@@ -257,13 +257,13 @@ func (c *Core) loneVoter() bool {
 // together with others, or has agreed to a charter, the error is ErrFounding.
 func (c *Core) Found(cluster ClusterID, name string) error {
 	if !c.hard.Cluster.IsZero() || c.hard.Term != 0 || c.log.last() != 0 {
-		return fmt.Errorf("found a cluster: %w", ErrAlreadyFounded)
+		return fmt.Errorf("create a cluster: %w", ErrAlreadyFounded)
 	}
 	switch {
 	case c.founding.state.Charter != nil:
-		return fmt.Errorf("found a cluster: it has agreed to one with others, which may exist by now: %w", ErrFounding)
+		return fmt.Errorf("create a cluster: it has agreed to one with others, which may exist by now: %w", ErrFounding)
 	case c.cfg.Founding.Expect > 0:
-		return fmt.Errorf("found a cluster: it expects %d devices: %w", c.cfg.Founding.Expect, ErrFounding)
+		return fmt.Errorf("create a cluster: it expects %d devices: %w", c.cfg.Founding.Expect, ErrFounding)
 	}
 	conf := noMembers.with(Member{ID: c.cfg.ID, Name: name, Role: Voter})
 	c.beFounded(&Charter{Cluster: cluster, Config: conf})

@@ -19,7 +19,7 @@ var (
 	// ErrAlreadyFounded: the device already belongs to a cluster.
 	ErrAlreadyFounded = errors.New("this device belongs to a cluster already")
 	// ErrFounding: the device founds its cluster together with others.
-	ErrFounding = errors.New("this device founds its cluster together with others")
+	ErrFounding = errors.New("this device creates its cluster together with others")
 	// ErrBusy: a limit on work in flight is reached. Try again later.
 	ErrBusy = errors.New("too many proposals are in flight")
 	// ErrLogFull: the log has reached its limit in bytes.

@@ -76,6 +76,8 @@ func TestBlankDeviceAdoptsOneCluster(t *testing.T) {
 	}
 	if err := s.Found(ClusterID{2}, "a"); !errors.Is(err, ErrAlreadyFounded) {
 		t.Errorf("founding after joining: %v", err)
+	} else if want := "create a cluster: " + ErrAlreadyFounded.Error(); err.Error() != want {
+		t.Errorf("`edgeraft init` would print %q, want %q", err, want)
 	}
 }
 

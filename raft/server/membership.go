@@ -14,7 +14,7 @@ import (
 func (s *Server) Found(ctx context.Context, cluster raft.ClusterID) error {
 	var err error
 	if e := s.do(ctx, func() { err = s.core.Found(cluster, clip(s.cfg.Name, raft.MaxNameLen)) }); e != nil {
-		return fmt.Errorf("found a cluster: %w", e)
+		return fmt.Errorf("create a cluster: %w", e)
 	}
 	return err
 }
