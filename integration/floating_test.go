@@ -114,7 +114,7 @@ func TestVirtualIPChangesItsInterface(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.run("lock", "--ip", "10.78.0.5", "--restart", "web", "--", "sleep", "1000")
-	c.awaitScreens("is not ready: the device is drained")
+	c.awaitScreens(a.name() + "( is not ready)?: the device is drained")
 	ip("link del usb0\n")
 	plug("usb0", "10.78.0.1/24")
 	if err := a.client.Drain(t.Context(), status.Node.ID, false); err != nil {

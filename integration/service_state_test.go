@@ -57,7 +57,7 @@ func TestFailingProgramsAreFindingsEverywhere(t *testing.T) {
 	for _, a := range c.agents {
 		a.awaitFinding("service_failing")
 	}
-	c.awaitScreens(`^No service runs\.`, `x is failing`, `y is failing`, `\nx +failing .*\ny +failing `, `\nx: .*exit code 1\n`, `\ny: cannot start`)
+	c.awaitScreens(`^No service runs\.`, `x is failing`, `y is failing`, `\nx +failing .*\ny +failing `, `Its last error: .*exit code 1\n`, `Its last error: cannot start`)
 }
 
 // keepReporting stands in for the supervisor of a service until the test ends.
@@ -122,5 +122,5 @@ func TestHundredServicesHaveOneAnswer(t *testing.T) {
 		}
 		return nil
 	})
-	c.awaitScreens(`service-90 +failing +device-1 .* device-2\n`, `\nservice-90: service-90 has crashed\nservice-90: device-3 is not ready: no image of service-90\n`)
+	c.awaitScreens(`service-90 +failing +device-1 .* device-2\n`, `Its last error: service-90 has crashed\n`, `\n  device-3: no image of service-90\.\n`)
 }

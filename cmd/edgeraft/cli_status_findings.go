@@ -35,6 +35,13 @@ func countLines(text string, width int) (n int) {
 	return n
 }
 
+// printNotice prints a finding in one line. It is not folded, so that its command can be copied.
+func printNotice(out io.Writer, f api.Finding) {
+	if f.Text != "" {
+		fmt.Fprintln(out, format.Printable(f.Text+" Type: "+f.Next))
+	}
+}
+
 func printInFull(out io.Writer, findings []api.Finding, width int) {
 	for _, f := range findings {
 		fmt.Fprintln(out, "\n"+fold(f.Text, "", width))

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -33,6 +32,7 @@ func fitStatus(out io.Writer, s api.Status, now time.Time, width, height int) {
 	s = health.Labelled(s)
 	layout := health.Arrange(s)
 	var top, details, foot strings.Builder
+	printNotice(&top, layout.Notice)
 	fmt.Fprintln(&top, fold(s.Answer.Text, "", width))
 	if layout.Reason != "" {
 		fmt.Fprintln(&top, fold(layout.Reason, "", width))
@@ -62,7 +62,7 @@ func fitStatus(out io.Writer, s api.Status, now time.Time, width, height int) {
 	if hidden == 0 && countLines(below, width) <= room {
 		fmt.Fprint(out, below)
 	} else {
-		printTitles(out, layout.Rest[layout.Repeated:], width, room)
+		printTitles(out, layout.Rest[layout.Continued:], width, room)
 	}
 	fmt.Fprint(out, past)
 }
@@ -197,12 +197,12 @@ func printServices(out io.Writer, status api.Status, now time.Time) {
 	table.Flush()
 }
 
-// printServiceNotes prints the last error of each service, and its standbys that are not ready.
+// printServiceNotes prints the last error of each service, and its standbys that are not ready, unless a finding has them.
 func printServiceNotes(out io.Writer, status api.Status, width int) {
 	gap := "\n"
 	for _, s := range status.Services {
-		s = health.WithoutAbsences(s, status.Members)
-		for _, note := range slices.Concat([]string{s.Detail}, service.Unequal(s), service.NotReady(s)) {
+		notes := health.NotesOf(s, status.Members, status.Findings)
+		for _, note := range append([]string{notes.Detail}, notes.Standbys...) {
 			if note != "" {
 				fmt.Fprintln(out, gap+foldBehind(s.Name+": "+note, 2, width))
 				gap = ""

@@ -1,12 +1,15 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
+	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 func TestStatusScreenShowsServices(t *testing.T) {
@@ -81,7 +84,7 @@ func TestVerdictStaysOnTheScreen(t *testing.T) {
 	if n := countLines(screen.String(), 80); n > 23 {
 		t.Errorf("%d lines push the verdict out:\n%s", n, &screen)
 	}
-	for _, want := range []string{"No service runs.\nTrouble 0.\n", "$ cure 0\n", "\nkitchen", "\nwiki4 ", "\n\nTrouble 1.\n", "Findings left out: 27, with 27 to act on.", "past: 24."} {
+	for _, want := range []string{"No service runs.\nTrouble 0.\n", "$ cure 0\n", "\nkitchen", "\nwiki4 ", "\n\nTrouble 1.\n", "Findings left out: 25, with 25 to act on.", "past: 24."} {
 		if !strings.Contains(screen.String(), want) {
 			t.Errorf("no %q in\n%s", want, &screen)
 		}
@@ -95,7 +98,10 @@ func TestStatusInAPipeHasTheTablesFirstAndAllFindings(t *testing.T) {
 	if countLines(above, 80) > 22 {
 		t.Errorf("the tables end below the first screen:\n%s", above)
 	}
-	for i := range 30 {
+	if !strings.Contains(above, "$ cure 0\n") || !strings.Contains(below, "end\n  Or:\n  $ other 0\n") {
+		t.Errorf("a part of the first finding is missing:\n%s", &screen)
+	}
+	for i := 1; i < 30; i++ {
 		if want := fmt.Sprintf("end\n  $ cure %d\n  Or:\n  $ other %[1]d\n", i); !strings.Contains(below, want) {
 			t.Errorf("%q is missing", want)
 		}
@@ -118,7 +124,7 @@ func TestLongTablesKeepTheTroubledRows(t *testing.T) {
 		if countLines(screen.String(), width) >= height {
 			t.Errorf("the verdict scrolls out of %d lines:\n%s", height, &screen)
 		}
-		for _, want := range []string{"-39  failing  küche", "Rows left out: 3", "status | less"} {
+		for _, want := range []string{"-39  failing  küche", fmt.Sprint("Rows left out: ", 40-strings.Count(screen.String(), "home-assistant-"), "."), "status | less"} {
 			if !strings.Contains(screen.String(), want) {
 				t.Errorf("no %q in\n%s", want, &screen)
 			}
@@ -158,5 +164,78 @@ func TestANarrowTerminalKeepsTheAdvice(t *testing.T) {
 	fitStatus(&screen, s, time.Now(), 50, 24)
 	if !strings.HasSuffix(screen.String(), "A note.\n  $ its command\n"+allDetails+"\n") {
 		t.Errorf("got\n%s", &screen)
+	}
+}
+
+// judged returns the status of three devices on which the program of a lock has these reports.
+func judged(reports ...api.ProgramReport) api.Status {
+	f := health.Facts{Status: api.Status{Node: api.Node{ID: "attic", State: "member"}, Cluster: api.Cluster{Leader: "attic"}}}
+	var devices []service.Device
+	for i, name := range []string{"attic", "cellar", "kitchen"} {
+		f.Status.Members = append(f.Status.Members, api.Member{ID: name, Name: name, Role: "voter", State: api.MemberAlive})
+		devices = append(devices, service.Device{ID: name, Name: name, Alive: true, Told: true, Reports: map[string]api.ProgramReport{"web": reports[i]}})
+	}
+	lock := api.Lock{Name: "web", State: api.LockHeld, Owner: "attic", Token: 1}
+	f.Services = new(service.Assessor).Assess(time.Now(), nil, []api.Lock{lock}, devices)
+	f.Services[0].Alone = time.Hour
+	f.Status.Services = []api.Service{f.Services[0].Service}
+	f.Status.Findings, f.Status.Answer = health.Judge(&f)
+	return f.Status
+}
+
+func TestAnErrorStandsOnceInAStatus(t *testing.T) {
+	for _, words := range []int{1, 30, 60} {
+		text := "no network" + strings.Repeat(" and more", words) + " END"
+		failing := api.ProgramReport{State: api.ServiceFailing, Restart: true, Detail: text}
+		running := api.ProgramReport{State: api.ServiceRunning, Restart: true, Token: 1}
+		notReady := api.ProgramReport{State: api.ProgramNotReady, Detail: text}
+		for title, s := range map[string]api.Status{
+			"web is failing.":           judged(failing, failing, failing),
+			"web has no ready standby.": judged(running, notReady, notReady),
+		} {
+			var screen strings.Builder
+			printStatus(&screen, s, time.Now(), 80)
+			for _, once := range []string{title, "no network", "END", "cellar and kitchen", "$ edgeraft service status web"} {
+				if n := strings.Count(screen.String(), once); n != 1 {
+					t.Errorf("%q stands %d times in\n%s", once, n, &screen)
+				}
+			}
+		}
+	}
+}
+
+const restartNotice = "The settings of kitchen have changed. Type: sudo systemctl restart edgeraft\n"
+
+func withChangedSettings(s api.Status) api.Status {
+	s.Node.ID = "k"
+	for _, name := range []string{"attic", "kitchen"} {
+		s.Findings = append(s.Findings, api.Finding{
+			Code: "settings_changed", Level: api.LevelFine, Device: name,
+			Text: "The settings of " + name + " have changed.", Next: "sudo systemctl restart edgeraft",
+		})
+	}
+	return s
+}
+
+func TestChangedSettingsComeBeforeAllAdvice(t *testing.T) {
+	s := withChangedSettings(badWeek())
+	var full, piped strings.Builder
+	fitStatus(&full, s, time.Now(), 80, 24)
+	printStatus(&piped, s, time.Now(), 80)
+	body, err := json.Marshal(s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	why := serveFake(t, "", answers(map[string]string{"GET /v1/status": string(body)})).run(t, "", "why")
+	for _, got := range []string{full.String(), piped.String(), why.stdout} {
+		if !strings.HasPrefix(got, restartNotice) || strings.Count(got, "settings of kitchen") != 1 {
+			t.Errorf("got\n%s", got)
+		}
+	}
+	if n := countLines(full.String(), 80); n > 23 {
+		t.Errorf("%d lines push the notice out:\n%s", n, &full)
+	}
+	if !strings.Contains(piped.String(), "\nThe settings of attic have changed.\n") {
+		t.Errorf("the finding of another device is missing:\n%s", &piped)
 	}
 }

@@ -17,8 +17,10 @@ var whyCommand = command{
 		"Exit code 1 means that a problem needs your attention.",
 	example: "edgeraft why",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
-		first, answer := inv.diagnose(ctx).First()
+		result := inv.diagnose(ctx)
+		first, answer := result.First()
 		err := inv.show(whyJSONOf(first), func() {
+			printNotice(inv.stdout, result.Notice())
 			inv.say("%s", format.Printable(strings.TrimSpace(first.Text+" "+first.Detail)))
 			if first.Next != "" {
 				inv.say("Next: %s", format.Printable(first.Next))

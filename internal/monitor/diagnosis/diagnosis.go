@@ -45,6 +45,9 @@ func (r Result) First() (api.Finding, api.Answer) {
 	return api.Finding{Code: "fine", Level: a.Level, Text: a.Text, Detail: a.Detail}, a
 }
 
+// Notice returns the finding that goes before the first one, or an empty finding.
+func (r Result) Notice() api.Finding { return health.Arrange(r.status).Notice }
+
 // OfBadConfig returns the diagnosis of a device whose configuration cannot be loaded.
 func OfBadConfig(file string, err error) Result {
 	return judgeOffline(health.Offline{Reach: health.Absent, Config: err.Error(), ConfigFile: file})

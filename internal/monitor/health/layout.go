@@ -4,26 +4,33 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
-// maxOnTop limits the characters of each text above the tables to about two lines of a terminal.
-const maxOnTop = 150
+// maxOnTop limits the characters of a detail above the tables to about four lines of a terminal.
+const maxOnTop = 280
+
+// continuation is the title of what did not fit above the tables.
+const continuation = "More about the first finding:"
 
 // pastCodes are the findings about something that is over.
 var pastCodes = []string{"data_unsent", "data_kept", "storage_kept"}
 
 // Layout tells the status screen and the web page where each finding goes.
 type Layout struct {
+	// Notice says that this device runs on older settings than its file, or is empty. It goes before all advice, which
+	// may be about settings that are not in use.
+	Notice api.Finding
 	// Reason is the line below the verdict.
 	Reason string
 	// Advice follows it above the tables. It has no Text, because the answer tells of its finding.
 	Advice api.Finding
-	// Rest goes below the tables. It begins with the finding of Advice, if that did not fit above them.
+	// Rest goes below the tables. It begins with what Advice had no room for.
 	Rest []api.Finding
-	// Repeated is 1 in that case, and otherwise 0.
-	Repeated int
+	// Continued is 1 if there is such a part, and otherwise 0.
+	Continued int
 	// Past belongs into the history.
 	Past []api.Finding
 }
@@ -38,11 +45,14 @@ func Arrange(s api.Status) Layout {
 			l.Reason = s.Findings[cause].Text + " " + l.Reason
 		}
 		l.lead(x, len(s.Members) > 0)
-		l.Repeated = len(l.Rest)
+		l.Continued = len(l.Rest)
 	}
+	self := Labelled(s).Node.Name
 	for _, i := range causesFirst(s.Findings) {
 		switch x := s.Findings[i]; {
 		case i == first:
+		case x.Code == "settings_changed" && x.Device == self:
+			l.Notice = x
 		case slices.Contains(pastCodes, x.Code):
 			l.Past = append(l.Past, x)
 		default:
@@ -73,53 +83,29 @@ func causeOf(effect api.Finding, all []api.Finding) int {
 	return slices.IndexFunc(all, func(x api.Finding) bool { return x.SameCause(effect) && len(x.Hits()) == 0 })
 }
 
-// lead places the finding of which the answer tells.
+// lead places the finding of which the answer tells. Each part of it stands either above the tables or below them.
 func (l *Layout) lead(x api.Finding, hasTables bool) {
-	l.Advice = api.Finding{Detail: x.Detail, Next: x.Next}
-	if x.Level == api.LevelWait && !lacksQuorum(x) { // the answer has the detail, too
+	l.Advice = api.Finding{Detail: x.Detail, Next: x.Next, Service: x.Service, Services: x.Services}
+	answerHasDetail := x.Level == api.LevelWait && !lacksQuorum(x)
+	staysOnTop := !hasTables || utf8.RuneCountInString(x.Detail) <= maxOnTop
+	if answerHasDetail || !staysOnTop {
 		l.Advice.Detail = ""
 	}
 	if !hasTables {
 		l.Advice.Also = x.Also
 		return
 	}
-	reason, reasonCut := shorten(l.Reason)
-	detail, detailCut := shorten(l.Advice.Detail)
-	l.Reason = reason
-	l.Advice.Detail = detail
-	switch {
-	case reasonCut || detailCut:
-		l.Rest = append(l.Rest, x)
-	case len(x.Also) > 0:
-		x.Detail = ""
-		x.Next = ""
-		l.Rest = append(l.Rest, x)
+	more := api.Finding{Text: continuation, Also: x.Also}
+	if lacksQuorum(x) { // the answer has other words for it
+		more.Text = x.Text
 	}
-}
-
-// shorten ends a long text after a word.
-func shorten(text string) (short string, cut bool) {
-	letters := []rune(text)
-	if len(letters) <= maxOnTop {
-		return text, false
+	if !staysOnTop {
+		more.Detail = x.Detail
+		l.Reason = strings.TrimSpace(strings.TrimSuffix(l.Reason, x.Detail))
 	}
-	short = string(letters[:maxOnTop])
-	if i := strings.LastIndex(short, " "); i > 0 {
-		short = short[:i]
+	if more.Detail != "" || len(more.Also) > 0 {
+		l.Rest = append(l.Rest, more)
 	}
-	return short + " …", true
-}
-
-// WithoutAbsences leaves out of a service what the rows of the devices say already.
-func WithoutAbsences(s api.Service, members []api.Member) api.Service {
-	isAway := func(id string) bool {
-		return slices.ContainsFunc(members, func(m api.Member) bool { return m.ID == id && m.State != api.MemberAlive })
-	}
-	if isAway(s.Device) {
-		s.Detail = ""
-	}
-	s.Standbys = slices.DeleteFunc(slices.Clone(s.Standbys), func(b api.Standby) bool { return isAway(b.Device) })
-	return s
 }
 
 // ByName returns a copy of members in the order for people. A status has them in the order of their IDs.

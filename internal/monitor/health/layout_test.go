@@ -1,6 +1,7 @@
 package health
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -19,5 +20,17 @@ func TestACauseStandsAboveItsMoreUrgentEffects(t *testing.T) {
 	}
 	if len(l.Rest) != 3 || l.Rest[1].Text != "b is silent." {
 		t.Errorf("the rest is %+v", l.Rest)
+	}
+}
+
+func TestALongDetailOfAWaitStandsOnlyBelowTheTables(t *testing.T) {
+	long := strings.Repeat("x", maxOnTop+1)
+	l := Arrange(api.Status{
+		Members:  []api.Member{{}},
+		Answer:   api.Answer{Text: "No service runs.", Detail: "wiki is starting. " + long},
+		Findings: []api.Finding{{Level: api.LevelWait, Text: "wiki is starting.", Detail: long}},
+	})
+	if l.Reason+l.Advice.Detail != "wiki is starting." || l.Rest[0].Detail != long {
+		t.Errorf("%+v", l)
 	}
 }

@@ -54,10 +54,8 @@ func showService(s service.Status) string { return "edgeraft service status " + 
 // whyNotReady lists the standbys that are not ready.
 func whyNotReady(s service.Status) string {
 	var reasons []string
-	for _, b := range s.Standbys {
-		if !b.Ready {
-			reasons = append(reasons, fmt.Sprintf("%s: %s.", b.DeviceName, b.Reason))
-		}
+	for _, g := range unreadyGroups(s.Service) {
+		reasons = append(reasons, g.sentence())
 	}
 	return strings.Join(reasons, " ")
 }

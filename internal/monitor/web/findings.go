@@ -16,7 +16,8 @@ const (
 
 // findings returns one element for each command.
 func findings(l health.Layout) []Finding {
-	out := append([]Finding{}, elements(l.Advice, placeTop)...)
+	out := append([]Finding{}, elements(l.Notice, placeTop)...)
+	out = append(out, elements(l.Advice, placeTop)...)
 	for _, x := range l.Rest {
 		out = append(out, elements(x, placeRest)...)
 	}

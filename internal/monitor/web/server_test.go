@@ -204,3 +204,14 @@ func TestViewHasDevicesByNameWithAddressAndRelease(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestViewBeginsWithChangedSettings(t *testing.T) {
+	f := newTestCluster("cellar", "kitchen").Facts
+	f.Status.Findings = []api.Finding{
+		{Code: "member_missing", Level: api.LevelLook, Next: "ping"},
+		{Code: "settings_changed", Level: api.LevelFine, Device: "kitchen", Text: "Changed.", Next: "restart"},
+	}
+	if got := (&viewer{}).view(f).Findings; len(got) != 2 || got[0].Next != "restart" || got[0].Place != placeTop {
+		t.Errorf("%+v", got)
+	}
+}

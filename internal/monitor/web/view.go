@@ -29,7 +29,7 @@ type View struct {
 	Known    int64      `json:"known,omitempty"` // the history begins at this time
 	Zone     int        `json:"zone"`            // seconds by which the device's clock is ahead of UTC
 
-	Reason  string   `json:"reason,omitempty"` // the detail of the answer, shortened
+	Reason  string   `json:"reason,omitempty"` // the line below the verdict
 	Outages []Outage `json:"outages"`          // the newest first
 	// Leaderless means that no standby can take over, whatever its state.
 	Leaderless bool              `json:"leaderless,omitempty"`
@@ -96,7 +96,7 @@ type Lock struct {
 	Pinned   bool     `json:"pinned,omitempty"`
 	Ready    []string `json:"ready,omitempty"`     // names of standbys
 	HasLag   bool     `json:"has_lag,omitempty"`   // Ready also has their lags
-	NotReady []string `json:"not_ready,omitempty"` // a line for each other standby that is alive
+	NotReady []string `json:"not_ready,omitempty"` // the reasons of the other standbys that are alive
 	Trouble  bool     `json:"trouble,omitempty"`   // it needs a person
 }
 
@@ -198,7 +198,7 @@ func (v *viewer) view(f Facts) View {
 		one := Lock{Name: l.Name, State: l.State, Owner: l.OwnerName, Since: since[state], Address: l.Address, Waiting: append([]string{}, l.Waiting...), Held: spans(f.Past.Locks[l.Name])}
 		one.Breaks = spans(f.Past.Interruptions(x.Name))
 		one.fixHeld()
-		one.setService(x, s)
+		one.setService(x, s, layout)
 		out.Locks = append(out.Locks, one)
 	}
 	for _, e := range slices.Backward(f.Past.Events) {
@@ -222,15 +222,16 @@ func outages(h api.History) []Outage {
 	return out
 }
 
-func (l *Lock) setService(s api.Service, status api.Status) {
-	s = health.WithoutAbsences(s, status.Members)
+// setService keeps the notes that a finding below the tables has too, because that may be many screens away on a phone.
+func (l *Lock) setService(s api.Service, status api.Status, layout health.Layout) {
+	notes := health.NotesOf(s, status.Members, []api.Finding{layout.Advice})
 	l.Service = s.State
-	l.Detail = s.Detail
+	l.Detail = notes.Detail
 	l.Device = s.DeviceName
 	l.Pinned = s.Pinned
 	l.Ready = service.ReadyWithLag(s)
 	l.HasLag = slices.ContainsFunc(s.Standbys, func(b api.Standby) bool { return b.Ready && b.Data != nil })
-	l.NotReady = append(service.Unequal(s), service.NotReady(s)...)
+	l.NotReady = notes.Standbys
 	l.Trouble = slices.ContainsFunc(status.Findings, func(x api.Finding) bool { return slices.Contains(x.Hits(), s.Name) && x.NeedsPerson() })
 }
 
