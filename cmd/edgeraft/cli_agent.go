@@ -40,6 +40,6 @@ var runCommand = command{
 		if err != nil {
 			return err
 		}
-		return agent.Run(ctx, c, store, inv.stderr, inv.from.Host.Env)
+		return agent.Run(ctx, inv.from, c, store, inv.stderr)
 	}),
 }

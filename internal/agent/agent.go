@@ -38,6 +38,7 @@ type agent struct {
 	program *Program       // the program that contains this agent, or nil
 
 	platform Platform
+	settings *settingsCheck
 
 	keepsInvitation bool // the key file was only a copy at the start
 
@@ -85,6 +86,7 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	a := &agent{
 		cfg: cfg, log: logger, started: time.Now(), db: db, opened: opened, program: o.program, forgotten: o.forgotten,
 		platform: o.platform,
+		settings: o.settings,
 		blank:    boltlog.Blank(opened.Stored),
 		founded:  !opened.Stored.State.Cluster.IsZero(),
 		watchers: app.NewHistory(cfg.Limits.WatchHistoryBytes),

@@ -23,6 +23,7 @@ type options struct {
 	grants   grants.Store
 	stderr   io.Writer
 	env      map[string]string
+	settings *settingsCheck
 	program  *Program // the program that contains the agent, or nil
 	// These are set by runAgents.
 	shared    bool // the last agent ended with errRenew
@@ -30,14 +31,16 @@ type options struct {
 }
 
 // Run runs the agent until ctx ends, and then returns nil. Any other end is an error that only a
-// new process can repair.
-func Run(ctx context.Context, cfg config.Config, store grants.Store, stderr io.Writer, env map[string]string) error {
+// new process can repair. cfg was loaded from the sources in from.
+func Run(ctx context.Context, from config.Source, cfg config.Config, store grants.Store, stderr io.Writer) error {
+	env := from.Host.Env
 	ended := pauseAfterCrash(ctx, env)
 	if err := ActAsOwner(cfg.DataDir, filepath.Dir(cfg.Socket)); err != nil {
 		return fmt.Errorf("start the agent: %w", err)
 	}
 	setRuntime()
-	err := runAgents(ctx, options{config: cfg, platform: thisPlatform(), grants: store, stderr: stderr, env: env})
+	settings := &settingsCheck{compare: config.NewComparer(from, cfg).Compare}
+	err := runAgents(ctx, options{config: cfg, settings: settings, platform: thisPlatform(), grants: store, stderr: stderr, env: env})
 	if err == nil {
 		ended()
 	}

@@ -68,6 +68,7 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 	s := &f.Status
 	a.fillStorage(&s.Storage)
 	a.fillKeptFiles(&f.Device)
+	a.settings.fill(&f.Device)
 	s.Outbox = a.socket.DescribeOutbox()
 	s.Clock = &api.Clock{Time: f.Now.UTC().Format(time.RFC3339), Plausible: !f.Now.Before(release.Time)}
 	d := a.current()

@@ -47,19 +47,28 @@ func (from Source) Path() string {
 // source overrides an earlier one. The error lists all problems, each with its file and line, its
 // variable or its flag. The configuration is usable only if the error is nil. The map has the
 // origin of each setting by key. Settings with their default are not in the map.
-func Load(from Source) (Config, map[string]string, error) {
-	l := loader{config: Default(from.Host), home: from.Host.Env["HOME"], origins: map[string]string{}}
-	l.readFile(from.Path(), from.File != "" || from.Host.Env[envConfig] != "")
+func Load(from Source) (Config, map[string]string, error) { return from.load(from.read()) }
+
+func (from Source) load(f file) (Config, map[string]string, error) {
+	l := from.apply(f)
+	err := l.finish() // it changes the configuration
+	l.config.NameIsSet = l.origins["name"] != ""
+	l.config.Deprecated = deprecatedOf(from.Host, l.origins)
+	return l.config, l.origins, err
+}
+
+// apply sets the values of all sources, and does not check their limits yet.
+func (from Source) apply(f file) *loader {
+	l := &loader{config: Default(from.Host), home: from.Host.Env["HOME"], origins: map[string]string{}}
+	l.fail(f.err)
+	l.readTOML(from.Path(), f.text)
 	l.readEnv(from.Host.Env)
 	for _, s := range Accepted() {
 		if text, ok := from.Flags[s.Key]; ok {
 			l.fail(l.set(s, text, "--"+s.FlagName()))
 		}
 	}
-	err := l.finish() // it changes the configuration
-	l.config.NameIsSet = l.origins["name"] != ""
-	l.config.Deprecated = deprecatedOf(from.Host, l.origins)
-	return l.config, l.origins, err
+	return l
 }
 
 // ForProgram returns the configuration of an agent inside another program: defaults, with all

@@ -28,14 +28,22 @@ const maxKey = 64
 // maxFileProblems is the number of reported problems of one file.
 const maxFileProblems = 20
 
-// readFile applies the file at path. A missing file is an error only if wanted is true.
-func (l *loader) readFile(path string, wanted bool) {
+// file is the result of reading the configuration file. A file that may be missing, and is, has no text.
+type file struct {
+	text string
+	err  error
+}
+
+// read reads the configuration file. A missing file is an error only if a flag or a variable names it.
+func (from Source) read() file {
+	path := from.Path()
 	if path == "" {
-		return
+		return file{}
 	}
+	wanted := from.File != "" || from.Host.Env[envConfig] != ""
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) && !wanted {
-		return
+		return file{}
 	}
 	var data []byte
 	if err == nil {
@@ -44,12 +52,11 @@ func (l *loader) readFile(path string, wanted bool) {
 	}
 	switch {
 	case err != nil:
-		l.fail(fmt.Errorf("read the configuration: %w", err))
+		return file{err: fmt.Errorf("read the configuration: %w", err)}
 	case len(data) > maxConfigFile:
-		l.fail(fmt.Errorf("read the configuration %s: it is larger than %d bytes; is it the right file?", path, maxConfigFile))
-	default:
-		l.readTOML(path, parse.Text(data))
+		return file{err: fmt.Errorf("read the configuration %s: it is larger than %d bytes; is it the right file?", path, maxConfigFile)}
 	}
+	return file{text: parse.Text(data)}
 }
 
 // readTOML applies the text of a configuration file. path is for messages.

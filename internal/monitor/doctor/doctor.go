@@ -40,8 +40,9 @@ type Finding struct {
 	Command string `json:"command,omitempty"`
 }
 
-// The groups beside that of the agent.
+// The groups of the findings.
 const (
+	groupAgent   = "agent"
 	groupFiles   = "files"
 	groupStorage = "storage"
 	groupNetwork = "network"

@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -41,8 +42,9 @@ type section struct {
 // Examine makes all checks. It returns when ctx ends at the latest, with the findings
 // until then. A check that hangs in the kernel is left behind.
 func Examine(ctx context.Context, s Subject) []Finding {
-	s.Agent.Group, s.Agent.Check = "agent", "agent"
-	return append([]Finding{s.Agent}, gather(ctx, sections("/", s))...)
+	s.Agent.Group = groupAgent
+	s.Agent.Check = "agent"
+	return slices.Concat(judgeSettings(s), []Finding{s.Agent}, gather(ctx, sections("/", s)))
 }
 
 // gather runs all sections at once, and returns their findings in their order.

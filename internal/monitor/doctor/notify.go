@@ -21,6 +21,8 @@ func alarmProgram(s Subject) []Finding {
 		return []Finding{found(groupFiles, check, Note, "this user may not run it").typing("sudo edgeraft doctor")}
 	case err != nil:
 		return []Finding{found(groupFiles, check, Error, "%v", err).do("give the path of a program that the agent's user may run; arguments need a script")}
+	case s.awaitsRestart():
+		return []Finding{found(groupFiles, check, Note, "%s is a program, but the agent may not know it before its restart", s.OnAlarm)}
 	}
 	return []Finding{found(groupFiles, check, OK, "%s is a program", s.OnAlarm)}
 }

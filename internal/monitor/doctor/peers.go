@@ -27,6 +27,9 @@ func peers(ctx context.Context, s Subject) []Finding {
 	if len(s.Peers) == 0 || s.state() == "member" {
 		return nil
 	}
+	if s.awaitsRestart() {
+		return []Finding{found(groupNetwork, checkPeers, Note, "they were not tried, because the agent may not know them before its restart")}
+	}
 	all := make([]peer, len(s.Peers))
 	var lookups sync.WaitGroup
 	for i, text := range s.Peers {

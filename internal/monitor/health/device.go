@@ -55,6 +55,9 @@ type Device struct {
 	BridgeRefusal      string   // why a recent request to the bridge failed
 	NarrowPaths        []string // IDs of the members that answer only short packets
 
+	SettingsChanged []string // the keys to which the configuration file gives other values than the agent has
+	SettingsProblem string   // why that file does not load
+
 	Certificates      []Certificate
 	CertificateNotice time.Duration // mqtt.expiry_warning
 

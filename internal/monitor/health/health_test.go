@@ -180,6 +180,8 @@ var cases = []struct {
 	{"wants_to_join", facts(device(func(d *Device) { d.Applicants = []Applicant{{"dddddddddddddddd", "garage"}} })), "garage wants to join."},
 	{"new_identity", facts(device(func(d *Device) { d.Was = "dddddddddddddddd" })), "attic joins as a new device"},
 	{"key_copy_bad", facts(device(func(d *Device) { d.KeyFileProblem = "malformed" })), "works without it"},
+	{"settings_changed", facts(device(func(d *Device) { d.SettingsChanged = []string{"peers", "on_alarm"} })), "to apply peers and on_alarm."},
+	{"settings_invalid", facts(device(func(d *Device) { d.SettingsProblem = "line 3: no such key" })), "would not start again. The reason: line 3"},
 	{"name_differs", facts(device(func(d *Device) { d.NameSetting = "shed" })), `is "shed"`},
 	{"invitation_lost", facts(device(func(d *Device) { d.InvitationLost = true }), device(func(d *Device) { d.Looking = time.Hour })), "has lost the invitation"},
 	{"trust_damaged", facts(device(func(d *Device) { d.DamagedTrust = "/data/trust.damaged" })), "lost their join times"},

@@ -157,6 +157,8 @@ var online = []entry{
 		"a program has had [its share](docs/reference/limits.md#how-programs-share-a-cluster) of the idempotency keys"},
 
 	// One device needs attention.
+	{"settings_invalid", api.LevelLook, ofDevice, settingsInvalid,
+		"the [configuration file](docs/reference/configuration.md) of a running agent no longer loads, so the agent would not start again"},
 	{"storage_volatile", api.LevelLook, ofDevice, storageVolatile,
 		"the data directory is [in memory](docs/operate/devices.md#use-a-read-only-root)"},
 	{"log_full", api.LevelLook, ofDevice, logFull,
@@ -264,6 +266,8 @@ var online = []entry{
 		"a device awaits admission"},
 	{"new_identity", api.LevelFine, ofDevice, newIdentity,
 		"this device returns as a new member"},
+	{codeSettingsChanged, api.LevelFine, ofDevice, settingsChanged,
+		"the [configuration file](docs/reference/configuration.md) has other values than the running agent, which needs a restart"},
 	{"name_differs", api.LevelFine, ofDevice, nameDiffers,
 		"a member has another name than its setting `name`"},
 	{"trust_damaged", api.LevelFine, ofDevice, trustDamaged,
