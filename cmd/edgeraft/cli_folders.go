@@ -8,10 +8,10 @@ import (
 )
 
 // agentFolders returns the agent's data_dir and its key, which no folder option may include.
-func (inv *invocation) agentFolders() (paths []string) {
+func (inv *invocation) agentFolders() (paths []string, err error) {
 	c, err := inv.config()
 	if err != nil {
-		return nil // the command reports that when it looks for the agent
+		return nil, err
 	}
 	for _, path := range []string{c.DataDir, c.KeyFile} {
 		path, _ = filepath.Abs(path)
@@ -19,7 +19,7 @@ func (inv *invocation) agentFolders() (paths []string) {
 			paths = append(paths, resolved)
 		}
 	}
-	return paths
+	return paths, nil
 }
 
 // agree asks a question on a terminal. Without one, the answer is no.
@@ -37,7 +37,11 @@ func (inv *invocation) checkFolders(folders []string) error {
 		if name == "" {
 			continue // the flag has its own message for that
 		}
-		if err := replication.CheckFolder(name, inv.agentFolders()); err != nil {
+		own, err := inv.agentFolders()
+		if err != nil {
+			return err
+		}
+		if err := replication.CheckFolder(name, own); err != nil {
 			return usageError{err.Error()}
 		}
 	}

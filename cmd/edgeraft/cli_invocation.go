@@ -3,8 +3,10 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"strings"
 
@@ -20,14 +22,17 @@ import (
 )
 
 // config loads the configuration for the command.
-func (inv *invocation) config() (config.Config, error) {
-	c, origins, err := config.Load(inv.from)
+func (inv *invocation) config() (config.Config, error) { return inv.configBy(config.Load) }
+
+func (inv *invocation) configBy(load func(config.Source) (config.Config, map[string]string, error)) (config.Config, error) {
+	c, origins, err := load(inv.from)
 	if err == nil && origins["socket"] == "" && !inv.from.Host.Root {
 		packaged := inv.from
 		packaged.Host.Root = true
-		if p, _, err := config.Load(packaged); err == nil && meansPackaged(c, p) {
+		if p, _, packagedErr := load(packaged); !errors.Is(packagedErr, fs.ErrPermission) && meansPackaged(c, p) {
 			inv.from = packaged
-			return p, nil
+			c = p
+			err = packagedErr
 		}
 	}
 	if err != nil {
@@ -59,7 +64,7 @@ func (inv *invocation) localConfig() (config.Config, error) {
 // agent returns a client of the agent that the command talks to. Its connections end with the process.
 // Its calls have the agent's default timeout, which suits the loops that repeat them.
 func (inv *invocation) agent() (*client.Client, error) {
-	c, err := inv.config()
+	c, err := inv.configBy(config.LoadForClient)
 	return client.New(c.Socket).WithTimeout(0), err
 }
 

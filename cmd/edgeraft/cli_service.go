@@ -65,7 +65,9 @@ var serviceAddCommand = command{
 			return inv.onDevice(ctx, func(ctx context.Context, device *install.Device) (err error) {
 				device.ChooseSide = func(ctx context.Context) (install.Side, error) { return inv.chooseSide(ctx, *side) }
 				device.Agree = inv.agree
-				device.AgentFolders = inv.agentFolders()
+				if device.AgentFolders, err = inv.agentFolders(); err != nil {
+					return err
+				}
 				if device.Grants, err = inv.grantStore(); err != nil {
 					return err
 				}
