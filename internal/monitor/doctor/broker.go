@@ -63,6 +63,15 @@ func judgeBroker(x mqttcomms.Examination, s Subject, now time.Time) []Finding {
 	return out
 }
 
+// unusedBrokers is for a device without the MQTT transport. Home Assistant and the bridge have their own URLs.
+func unusedBrokers(s Subject) []Finding {
+	if len(s.Brokers.Brokers) == 0 {
+		return nil
+	}
+	return []Finding{found(groupBroker, "broker", Warning, `mqtt.brokers is not used, because transports lacks "mqtt"`).
+		do(`set transports = ["udp", "mqtt"], or remove mqtt.brokers`)}
+}
+
 func (s Subject) needsRenewal(begin, end, now time.Time) bool {
 	return health.Certificate{Begin: begin, End: end}.NeedsRenewal(s.ExpiryWarning, now)
 }

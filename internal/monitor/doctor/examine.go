@@ -117,7 +117,7 @@ func multicast(ctx context.Context, s Subject) []Finding {
 // brokers tests all brokers.
 func brokers(ctx context.Context, s Subject) []Finding {
 	if !s.MQTT {
-		return nil
+		return unusedBrokers(s)
 	}
 	s.asOwner = lookAt(s.DataDir).uid == os.Geteuid()
 	out := ownCertificate(s)

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/mqttcomms"
 )
 
 func TestAnAgentOnOlderSettings(t *testing.T) {
@@ -19,4 +20,15 @@ func TestAnAgentOnOlderSettings(t *testing.T) {
 	if other := changedOn("shed"); other.awaitsRestart() || alarmProgram(other)[0].Level != OK {
 		t.Error("the settings of another device count")
 	}
+}
+
+func TestBrokersWithoutTheirTransport(t *testing.T) {
+	if fs := brokers(t.Context(), Subject{}); fs != nil {
+		t.Errorf("without brokers: %+v", fs)
+	}
+	fs := brokers(t.Context(), Subject{Brokers: mqttcomms.Access{Brokers: []string{"mqtt://broker"}}})
+	if len(fs) != 1 {
+		t.Fatalf("%+v", fs)
+	}
+	want{Warning, "transports"}.holds(t, "unused brokers", fs[0])
 }
