@@ -22,7 +22,7 @@ var ErrNoMember = errors.New("there is no member")
 // PickMember returns the member that a typed name, ID or start of an ID means. A whole ID has priority,
 // because another member may have this ID as its name.
 func PickMember(members []api.Member, text string) (found api.Member, err error) {
-	var names, ids []string
+	var names, choices []string
 	for _, m := range members {
 		if m.ID == text {
 			return m, nil
@@ -33,16 +33,24 @@ func PickMember(members []api.Member, text string) (found api.Member, err error)
 	for i, m := range members {
 		if slices.Contains(named, i) || (len(text) >= minIDPrefix && strings.HasPrefix(m.ID, text)) {
 			found = m
-			ids = append(ids, m.ID)
+			choices = append(choices, idAndState(m))
 		}
 	}
-	switch len(ids) {
+	switch len(choices) {
 	case 0:
 		return found, fmt.Errorf("%w %q; see `edgeraft members list`", ErrNoMember, text)
 	case 1:
 		return found, nil
 	}
-	return api.Member{}, fmt.Errorf("%w: %q could be %s; give the ID", ErrAmbiguous, text, strings.Join(ids, " or "))
+	return api.Member{}, fmt.Errorf("%w: %q could be %s; give the ID", ErrAmbiguous, text, strings.Join(choices, " or "))
+}
+
+// idAndState tells a dead member from the namesake that has replaced it.
+func idAndState(m api.Member) string {
+	if m.State == "" {
+		return m.ID
+	}
+	return m.ID + " (" + m.State + ")"
 }
 
 // PickName returns the name of the service or lock that a typed text means, or the text if none fits.
