@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"net/url"
@@ -34,7 +35,18 @@ func (c *Client) Backup(ctx context.Context, opts BackupOptions) (io.ReadCloser,
 	if err != nil {
 		return nil, 0, err
 	}
-	return resp.Body, resp.ContentLength, nil
+	return backupStream{resp.Body}, resp.ContentLength, nil
+}
+
+// backupStream lets IsUnreachable recognise an agent that stops during a backup.
+type backupStream struct{ io.ReadCloser }
+
+func (s backupStream) Read(b []byte) (int, error) {
+	n, err := s.ReadCloser.Read(b)
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		err = ofConnection(err)
+	}
+	return n, err
 }
 
 // Restore replaces the state of the cluster on all devices by the state of a backup file. size is

@@ -205,5 +205,5 @@ func (c *Client) failure(r call, err error) error {
 	if r.changes() {
 		return fmt.Errorf("%v: %w: %w", r, ErrInterrupted, err)
 	}
-	return fmt.Errorf("%v: %w", r, err)
+	return fmt.Errorf("%v: %w", r, ofConnection(err))
 }

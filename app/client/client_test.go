@@ -151,7 +151,7 @@ func TestHowAWatchEnds(t *testing.T) {
 		check        func(error) bool
 	}{
 		{"each ends it", event, stop, func(err error) bool { return err == stop }},
-		{"the agent breaks off", event, nil, func(err error) bool { return errors.Is(err, io.ErrUnexpectedEOF) }},
+		{"the agent breaks off", event, nil, func(err error) bool { return errors.Is(err, io.ErrUnexpectedEOF) && IsUnreachable(err) }},
 		{"it was too slow", event + `{"error":{"code":"compacted","message":"m","resume_from":9}}` + "\n", nil, func(err error) bool {
 			var e *Error
 			return errors.As(err, &e) && e.Status == 410 && e.ResumeFrom == 9

@@ -51,7 +51,7 @@ func Code(err error) string {
 func answerError(resp *http.Response) error {
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxErrorBytes))
 	if err != nil {
-		return fmt.Errorf("reading the agent's answer %s: %w", resp.Status, err)
+		return fmt.Errorf("reading the agent's answer %s: %w", resp.Status, ofConnection(err))
 	}
 	var detail api.Error
 	if err := json.Unmarshal(body, &detail); err != nil || detail.Error.Code == "" {
@@ -101,6 +101,19 @@ func IsFolderClosed(socket string) bool {
 // Unwrap lets errors.Is find both ErrUnreachable and the cause.
 func (e *dialError) Unwrap() []error { return []error{ErrUnreachable, e.err} }
 
+// cutOffError is the early end of an answer. Its type tells it from the end of a caller's own file.
+type cutOffError struct{ error }
+
+func (e cutOffError) Unwrap() error { return e.error }
+
+// ofConnection marks an error that comes from the connection to the agent.
+func ofConnection(err error) error {
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return cutOffError{err}
+	}
+	return err
+}
+
 // IsUnreachable reports whether no agent answered: either no agent was listening, or it stopped
 // during its answer. It returns false if the caller's context ended the call.
 func IsUnreachable(err error) bool {
@@ -112,5 +125,6 @@ func IsUnreachable(err error) bool {
 	}
 	var broken *net.OpError
 	isBroken := errors.As(err, &broken) && broken.Op != "listen" // Op listen belongs to an agent that cannot start
-	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, ErrInterrupted) || isBroken
+	_, isCutOff := errors.AsType[cutOffError](err)
+	return isCutOff || errors.Is(err, ErrInterrupted) || isBroken
 }

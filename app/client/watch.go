@@ -119,7 +119,7 @@ func stream[Event any](ctx context.Context, c *Client, path string, q url.Values
 	if err == nil {
 		err = io.ErrUnexpectedEOF
 	}
-	return fmt.Errorf("watching: the agent ended the stream; resume after the last event seen: %w", err)
+	return fmt.Errorf("watching: the agent ended the stream; resume after the last event seen: %w", ofConnection(err))
 }
 
 // wholeLines is bufio.ScanLines, except that an incomplete last line is an error. A broken

@@ -280,6 +280,8 @@ func TestExitCodes(t *testing.T) {
 		fmt.Errorf("%w: %w", client.ErrInterrupted, context.DeadlineExceeded): 1,
 		&net.OpError{Op: "read", Err: io.ErrClosedPipe}:                       3,
 		&net.OpError{Op: "listen", Err: io.ErrClosedPipe}:                     1, // of `edgeraft run`
+		fmt.Errorf("a file: %w", io.EOF):                                      1,
+		fmt.Errorf("a file: %w", io.ErrUnexpectedEOF):                         1,
 		exitStatus(7): 7,
 	}
 	for err, want := range tests {
