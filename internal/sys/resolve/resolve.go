@@ -21,6 +21,9 @@ const (
 	// patience is the time that a healthy name server needs at most. After it, the last good
 	// addresses are used, and mDNS is asked.
 	patience = time.Second
+	// reuseFor is the time for which the result of a lookup, also a failure, serves further calls. A broker that is
+	// down is tried several times a second.
+	reuseFor = 5 * time.Second
 	// maxNames exceeds the names that the settings can hold. Further names are not remembered.
 	maxNames = 256
 )
@@ -31,6 +34,7 @@ var process = resolver{system: askSystem, multicast: mdns.Lookup, names: map[str
 //
 // It asks /etc/hosts and DNS, and for a name in .local also mDNS. The first two have precedence, because
 // some sites serve .local by DNS. If the lookup fails or is slow, Host returns the last good addresses.
+// A result that is a few seconds old is used again.
 func Host(ctx context.Context, host string) ([]netip.Addr, error) {
 	return process.host(ctx, host)
 }
@@ -65,6 +69,7 @@ type resolver struct {
 type entry struct {
 	addrs  []netip.Addr // the last good ones
 	err    error        // of the last lookup
+	ended  time.Time    // when the last lookup ended
 	proven netip.Addr   // of the last success of Reach
 	// ready is closed when callers need not wait for the running lookup. It is nil while none runs.
 	ready chan struct{}
@@ -75,9 +80,11 @@ func (r *resolver) host(ctx context.Context, host string) ([]netip.Addr, error) 
 		return []netip.Addr{a}, nil
 	}
 	e, ready := r.begin(host)
-	select {
-	case <-ready:
-	case <-ctx.Done():
+	if ready != nil {
+		select {
+		case <-ready:
+		case <-ctx.Done():
+		}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -113,7 +120,7 @@ func (r *resolver) known(host string) entry {
 	return entry{}
 }
 
-// begin starts a lookup unless one runs.
+// begin starts a lookup unless one runs, or has just ended. In the second case the channel is nil.
 func (r *resolver) begin(host string) (*entry, <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -124,7 +131,7 @@ func (r *resolver) begin(host string) (*entry, <-chan struct{}) {
 	if len(r.names) < maxNames {
 		r.names[host] = e
 	}
-	if e.ready == nil {
+	if e.ready == nil && time.Since(e.ended) >= reuseFor {
 		e.ready = make(chan struct{})
 		go r.refresh(host, e, e.ready)
 	}
@@ -152,6 +159,7 @@ func (r *resolver) refresh(host string, e *entry, ready chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	e.ready = nil
+	e.ended = time.Now()
 	e.err = err
 	if err == nil {
 		e.addrs = addrs

@@ -81,6 +81,27 @@ func TestHost(t *testing.T) {
 	}
 }
 
+func TestAFreshResultIsUsedAgain(t *testing.T) {
+	for _, addr := range []string{"192.0.2.1", ""} {
+		testenv.Bubble(t, func(t *testing.T) {
+			lookups := 0
+			r := resolver{names: map[string]*entry{}, system: func(host string) ([]netip.Addr, error) {
+				lookups++
+				return answer{addr: addr}.lookUp(host)
+			}}
+			for range 20 {
+				if _, err := r.host(t.Context(), "pi.test"); (err == nil) != (addr != "") {
+					t.Errorf("%q: %v", addr, err)
+				}
+				<-time.After(reuseFor / 10)
+			}
+			if lookups != 2 {
+				t.Errorf("%q: %d lookups", addr, lookups)
+			}
+		})
+	}
+}
+
 func TestSilentIPv6DoesNotUseUpTheDeadline(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		addrs := append(slices.Repeat([]netip.Addr{netip.MustParseAddr("2001:db8::1")}, 8), netip.MustParseAddr("192.0.2.1"))
@@ -120,6 +141,7 @@ func TestReachKeepsTheAddressOfTheLastSuccess(t *testing.T) {
 			{moved, map[string]error{old: nil, moved: nil}, []string{moved}, nil},
 			{moved, map[string]error{old: nil}, []string{moved}, absent},
 		} {
+			<-time.After(reuseFor)
 			r.system = answer{addr: step.dns}.lookUp
 			var tried []string
 			err := r.reach(t.Context(), "pi.test", func(addrs []netip.Addr) (netip.Addr, error) {
