@@ -22,13 +22,14 @@ const (
 	envTest = envPrefix + "TEST_"
 )
 
-// programEnv are variables that edgeraft sets for the programs that it starts. Those may use the
+// programEnv are variables for programs, which edgeraft or a person sets. Those programs may use the
 // command line too.
 var programEnv = []string{
 	envPrefix + "LOCK", envPrefix + "TOKEN", // of a lock
 	envPrefix + "QUEUE", envPrefix + "JOB", envPrefix + "ATTEMPT", // of a job
 	envPrefix + "CODE", envPrefix + "DEVICE", envPrefix + "SERVICE", envPrefix + "NEXT", // of an alarm
 	envPrefix + "SERVICES", envPrefix + "CAUSE", envPrefix + "SUBJECT", // also of an alarm
+	envPrefix + "REPLAY", // of a replicated object
 }
 
 // Source has the sources of a configuration other than the defaults.
