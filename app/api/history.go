@@ -29,7 +29,7 @@ const (
 // The kinds of outages of the whole cluster.
 const (
 	OutageNoQuorum     = "no_quorum"
-	OutageQuorumWithin = "no_quorum_within" // for all of this time, or a part
+	OutageQuorumWithin = "no_quorum_within" // or no leader; for all of this time, or a part
 	OutageUnrecorded   = "unrecorded"       // the cluster may have worked without this device
 	OutageBlackout     = "blackout"         // all agents were off, so none knows for how long
 )

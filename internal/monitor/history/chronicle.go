@@ -66,6 +66,8 @@ type Past struct {
 	Now  raft.Time         `json:"now,omitempty"`
 	Down map[string][]Span `json:"down,omitempty"` // by the name of the service, the oldest span first
 	Gaps []Span            `json:"gaps,omitempty"` // the times without a leader, the oldest first
+	// Failovers are the times from the last word of a leader to the next term, if they were too short for a gap.
+	Failovers []Span `json:"failovers,omitempty"`
 	// Resumed means that the cluster is older than the history, and Blackout that it was down before Since.
 	Resumed  bool `json:"resumed,omitempty"`
 	Blackout bool `json:"blackout,omitempty"`
@@ -86,6 +88,7 @@ type Chronicle struct {
 	owners  map[string]string
 	known   map[string]bool // the services of the last observation; nil before the first
 	led     clocks          // at the last observation with a leader
+	silence leaderSilence
 	settled bool
 	// undated means that a device has answered in cluster time. That may go back, so the age of its history is unknown.
 	undated bool
@@ -110,6 +113,7 @@ func (c *Chronicle) See(s api.Status, now raft.Time) (moves []Move) {
 		c.past = Past{Cluster: s.Cluster.ID, Resumed: resumed, Locks: map[string][]Span{}, Away: map[string][]Span{}, Down: map[string][]Span{}}
 		c.before = api.Status{}
 		c.led = clocks{}
+		c.silence = leaderSilence{}
 		c.settled = false
 		c.owners = nil
 		c.known = nil
@@ -344,6 +348,7 @@ func (c *Chronicle) dropOld(now raft.Time) {
 	oldest := before(now, maxAge.Milliseconds())
 	old := func(s Span) bool { return s.Until != 0 && s.Until < oldest }
 	c.past.Gaps = slices.DeleteFunc(c.past.Gaps, old)
+	c.past.Failovers = slices.DeleteFunc(c.past.Failovers, old)
 	for _, all := range []map[string][]Span{c.past.Locks, c.past.Away, c.past.Down} {
 		for name, spans := range all {
 			if all[name] = slices.DeleteFunc(spans, old); len(all[name]) == 0 {

@@ -57,6 +57,7 @@ func (p Past) By(now raft.Time) Past {
 		p.Events[i].Time = shift(max(e.Time, 1))
 	}
 	p.Gaps = shiftSpans(p.Gaps)
+	p.Failovers = shiftSpans(p.Failovers)
 	p.Since = shift(p.Since)
 	p.Now = now
 	return p
@@ -116,6 +117,7 @@ func (c *Chronicle) adoptWithoutOutages(other Past) {
 		return
 	}
 	other.Down = c.past.Down
+	other.Failovers = c.past.Failovers
 	other.Gaps = append([]Span{{Kind: api.OutageUnrecorded, From: other.Since, Until: c.past.Since}}, c.past.Gaps...)
 	c.past = other
 	c.owners = nil
@@ -145,7 +147,7 @@ func (p Past) valid() bool {
 		tooLong := func(spans []Span) bool { return len(spans) > maxSpans }
 		return len(all) <= limit && !slices.ContainsFunc(slices.Collect(maps.Values(all)), tooLong)
 	}
-	if len(p.Gaps) > maxSpans || len(p.Events) > maxEvents {
+	if max(len(p.Gaps), len(p.Failovers)) > maxSpans || len(p.Events) > maxEvents {
 		return false
 	}
 	servicesFit := fits(p.Locks, maxLocks) && fits(p.Down, maxLocks)

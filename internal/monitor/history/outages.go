@@ -18,6 +18,9 @@ const (
 	asleepAfter = 30 * time.Second
 )
 
+// noLeader is the kind of Past.Failovers. The API reports it as api.OutageQuorumWithin, because services may have run.
+const noLeader = "no_leader"
+
 // Observation is what a device knows at one moment.
 type Observation struct {
 	Now      raft.Time // by Clock
@@ -35,6 +38,12 @@ func (o Observation) stretch(d time.Duration) raft.Time {
 // clocks are the two times of an Observation.
 type clocks struct{ own, cluster raft.Time }
 
+// leaderSilence is a silence of the leader that is longer than the pause between two heartbeats. Zero means none.
+type leaderSilence struct {
+	from raft.Time
+	term uint64
+}
+
 // Observe is See, and also records the outages.
 func (c *Chronicle) Observe(o Observation) []Move {
 	moves := c.See(o.Status, o.Now)
@@ -48,6 +57,7 @@ func (c *Chronicle) Observe(o Observation) []Move {
 			c.beginGap(before(o.Now, *ago))
 			c.updateServices(o)
 		}
+		c.noteSilence(o)
 		return moves
 	}
 	if c.hasSlept(o) {
@@ -56,12 +66,33 @@ func (c *Chronicle) Observe(o Observation) []Move {
 			c.store(name, advance(c.past.Down[name], Span{Kind: api.OutageUnrecorded, From: c.led.own}))
 		}
 	}
+	c.noteFailover(o)
 	c.endGap(o)
 	c.led = clocks{o.Now, o.Cluster}
 	if o.AllTold {
 		c.updateServices(o)
 	}
 	return moves
+}
+
+// noteSilence keeps the term in which the silence began, because an election may take several terms.
+func (c *Chronicle) noteSilence(o Observation) {
+	ago := o.Status.Cluster.LeaderContactMS
+	overdue := ago != nil && *ago >= (time.Duration(o.Pace)+electionSlack).Milliseconds()
+	if overdue && c.silence.from == 0 {
+		c.silence = leaderSilence{before(o.Now, *ago), o.Status.Node.Term}
+	}
+}
+
+// noteFailover records a silence of the leader that has ended in a new term. With a long election timeout, no gap
+// shows that time: a follower keeps its silent leader until the election.
+func (c *Chronicle) noteFailover(o Observation) {
+	replaced := c.silence.from != 0 && c.silence.term != o.Status.Node.Term
+	if replaced && !c.past.InGap() {
+		c.past.Failovers = keepLongest(c.past.Failovers, Span{Kind: noLeader, From: c.silence.from, Until: o.Now})
+	}
+	c.silence = leaderSilence{}
+	c.noteSilence(o)
 }
 
 // hasSlept reports whether a time has passed without any observation.

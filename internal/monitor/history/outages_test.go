@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/pace"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -97,6 +98,32 @@ func TestWhatWasDown(t *testing.T) {
 	}
 	if !strings.HasSuffix(w.tells(), failure) || !w.past.valid() {
 		t.Errorf("after many restarts: %s", w.tells())
+	}
+}
+
+// A follower keeps its leader until the election, which takes a moment. So it never observes a time without a leader.
+func TestASlowFailoverOfTheLeader(t *testing.T) {
+	for silence, want := range map[time.Duration]string{
+		30 * time.Second: "", // a planned transfer, just before a heartbeat
+		65 * time.Second: "00:00 The cluster had no leader for up to 1m10s.",
+	} {
+		w := new(witness)
+		observe := func(term uint64, contact time.Duration) {
+			s := status("", 0, 0)
+			s.Node.Term = term
+			s.Cluster.LeaderContactMS = new(contact.Milliseconds())
+			w.Observe(Observation{Now: Clock(w.uptime), Pace: pace.Pace(30 * time.Second), Status: s})
+			w.pass(5 * time.Second)
+		}
+		for contact := time.Duration(0); contact <= silence; contact += 5 * time.Second {
+			observe(1, contact)
+		}
+		observe(2, 0)
+		observe(2, 5*time.Second)
+		rebooted := &witness{Chronicle: Chronicle{Resumed: true}, date: w.date}
+		if got, copied := w.tells(), rebooted.runs(5*time.Second).asks(w.runs(5*time.Second)).tells(); got != want || copied != want {
+			t.Errorf("after a silence of %v: %q, and on another device %q", silence, got, copied)
+		}
 	}
 }
 

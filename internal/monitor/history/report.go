@@ -31,6 +31,7 @@ var wordings = map[string]struct{ lasts, ended string }{
 	api.OutageFailing:      {"still failing", "failing for "},
 	api.OutageNoQuorum:     {"", "The cluster had no quorum for "},
 	api.OutageQuorumWithin: {"", "The cluster had no quorum for up to "},
+	noLeader:               {"", "The cluster had no leader for up to "},
 	api.OutageUnrecorded:   {"This device has lost contact with the cluster", "Outages were not recorded for "},
 }
 
@@ -53,7 +54,7 @@ func (p Past) Report(now time.Time) api.History {
 	h.Since = date(max(p.Since, oldest))
 	for _, x := range p.incidents() {
 		if x.end() >= oldest {
-			h.Outages = append(h.Outages, api.Outage{Services: x.services(), Kind: x.Kind, From: date(x.From), Until: date(x.Until), Text: x.text()})
+			h.Outages = append(h.Outages, api.Outage{Services: x.services(), Kind: x.apiKind(), From: date(x.From), Until: date(x.Until), Text: x.text()})
 		}
 	}
 	for _, e := range slices.Backward(p.Events) {
@@ -92,7 +93,7 @@ func (p Past) outages() (all []outage) {
 // incidents returns the newest first.
 func (p Past) incidents() (all []incident) {
 	begin := func(s Span) { all = append(all, incident{s, map[string]raft.Time{}, map[string]bool{}}) }
-	for _, gap := range slices.Backward(p.Gaps) {
+	for _, gap := range slices.Backward(slices.Concat(p.Failovers, p.Gaps)) {
 		begin(gap)
 	}
 	if p.Blackout {
@@ -109,6 +110,13 @@ func (p Past) incidents() (all []incident) {
 	all = slices.DeleteFunc(all, incident.isBrief)
 	slices.SortStableFunc(all, func(a, b incident) int { return cmp.Compare(b.From, a.From) })
 	return all
+}
+
+func (x incident) apiKind() string {
+	if x.Kind == noLeader {
+		return api.OutageQuorumWithin
+	}
+	return x.Kind
 }
 
 func (x incident) ofCluster() bool { return !x.isOutage() }
@@ -171,7 +179,7 @@ func (x incident) effects() (text string) {
 	known := incident{down: maps.Clone(x.down)}
 	maps.DeleteFunc(known.down, func(name string, _ raft.Time) bool { return x.unheard[name] })
 	effect := "down for another "
-	if x.Kind == api.OutageNoQuorum {
+	if x.Kind == api.OutageNoQuorum || x.Kind == noLeader {
 		effect = "down for "
 	}
 	if len(known.down) > 0 {
