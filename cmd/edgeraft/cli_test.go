@@ -122,7 +122,7 @@ func TestCommandLines(t *testing.T) {
 		{name: "members add nonsense", line: "members add shed", code: 2, stderr: `"shed" is not the ID of a device`},
 		{name: "members remove by prefix", line: "members remove eeee --json", stdout: "{\"id\":\"eeeeffffgggghhhh\"}\n"},
 		{name: "members remove by ID", line: "members remove aaaabbbbccccdddz", stdout: "attic (aaaabbbbccccdddz) is no member any more.\n"},
-		{name: "an ambiguous prefix", line: "members remove aaaabbbb", code: 2, stderr: "could be aaaabbbbccccdddd or aaaabbbbccccdddz"},
+		{name: "an ambiguous prefix", line: "members remove aaaabbbb", code: 2, stderr: "could be aaaabbbbccccdddd (alive) or aaaabbbbccccdddz (missing)"},
 		{name: "a prefix that is too short", line: "members remove eee", code: 1, stderr: `there is no member "eee"`},
 		{name: "members alone", line: "members", stdout: membersTable},
 		{name: "members with a slip", line: "members remvoe attic", code: 2, stderr: `did you mean "members remove"?`},
