@@ -172,7 +172,7 @@ func TestStates(t *testing.T) {
 	}
 	source.set(states()["eighteen"].cluster)
 	p.Look(360, false)
-	for _, words := range []string{"attic (1 s behind), cellar (12 s behind)", "zigbee2mqtt", "kitchen (this device)", "192.168.1.22, release 1.4.0"} {
+	for _, words := range []string{"attic (1 s behind), cellar (12 s behind)", "zigbee2mqtt", "kitchen (this device)", "192.168.1.22", "release 1.4.0; runs "} {
 		p.Await(testTimeout, words)
 	}
 	source.set(states()["eighteen-off"].cluster)
