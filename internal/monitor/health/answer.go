@@ -11,8 +11,8 @@ import (
 const (
 	// AllFine is the verdict on a cluster in which nothing needs a person or a wait, and any one device may fail.
 	AllFine = "Everything is fine."
-	// Works is the verdict on a cluster that takes changes. It promises no redundancy.
-	Works = "The cluster works."
+	// clusterWorks is the verdict on a cluster that takes changes. It promises no redundancy.
+	clusterWorks = "The cluster works."
 )
 
 // leading returns the position of the finding of which the answer tells, or -1.
@@ -71,7 +71,7 @@ func answer(f *Facts, all []api.Finding) api.Answer {
 
 func (f *Facts) verdictWithoutTrouble() string {
 	if f.weak.reason != noWeakness {
-		return Works
+		return clusterWorks
 	}
 	return AllFine
 }

@@ -90,7 +90,7 @@ func (f *Facts) services() string {
 	case f.serving() == servesUnknown:
 		return "No service is known to run."
 	case held == 0:
-		return Works
+		return clusterWorks
 	case free > 0:
 		return fmt.Sprintf("%d of %d services run.", held, held+free)
 	case held > 1:
