@@ -98,7 +98,7 @@ func (s *site) startPackaged(device int) *process {
 	s.check(err)
 	cfg.Peers, cfg.Discovery = c.Peers, config.DiscoveryOff
 	return s.launch(&process{socket: client.New(cfg.Socket)}, func(ctx context.Context) error {
-		return internal.Run(ctx, cfg, grants.Store{}, c.Log, nil)
+		return internal.Run(ctx, config.Source{}, cfg, grants.Store{}, c.Log)
 	})
 }
 

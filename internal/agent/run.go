@@ -39,7 +39,10 @@ func Run(ctx context.Context, from config.Source, cfg config.Config, store grant
 		return fmt.Errorf("start the agent: %w", err)
 	}
 	setRuntime()
-	settings := &settingsCheck{compare: config.NewComparer(from, cfg).Compare}
+	var settings *settingsCheck
+	if from.Path() != "" {
+		settings = &settingsCheck{compare: config.NewComparer(from, cfg).Compare}
+	}
 	err := runAgents(ctx, options{config: cfg, settings: settings, platform: thisPlatform(), grants: store, stderr: stderr, env: env})
 	if err == nil {
 		ended()
