@@ -57,11 +57,11 @@ func (a *agent) deviceToFound(ctx context.Context, anyway bool) (*device, error)
 	case a.current() != nil:
 		return a.current(), nil
 	case a.founded:
-		return nil, fmt.Errorf("found a cluster: %w", raft.ErrAlreadyFounded)
+		return nil, fmt.Errorf("create a cluster: %w", raft.ErrAlreadyFounded)
 	case len(a.opened.Identity.Replaces) > 0 && !anyway:
 		return nil, errSecondCluster
 	case expect > 0:
-		return nil, fmt.Errorf("found a cluster: it expects %d devices: %w", expect, raft.ErrFounding)
+		return nil, fmt.Errorf("create a cluster: it expects %d devices: %w", expect, raft.ErrFounding)
 	}
 	key, err := initialKey(a.cfg)
 	if err != nil {

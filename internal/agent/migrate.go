@@ -18,7 +18,7 @@ import (
 )
 
 // errAwaitsMigration keeps a device with data of release 0.1 from founding an empty cluster.
-var errAwaitsMigration = fmt.Errorf("found a cluster: this device has data of release 0.1; see edgeraft migrate --help: %w", app.ErrRefused)
+var errAwaitsMigration = fmt.Errorf("create a cluster: this device has data of release 0.1; see edgeraft migrate --help: %w", app.ErrRefused)
 
 // Migrated is the result of Migrate.
 type Migrated struct {

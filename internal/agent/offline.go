@@ -24,7 +24,7 @@ func InitOffline(cfg config.Config, anyway bool) (setup api.Setup, err error) {
 		return boltlog.Open(cfg.DataDir, storageOptions(cfg, false))
 	})
 	if err != nil {
-		return api.Setup{}, fmt.Errorf("found a cluster: %w", err)
+		return api.Setup{}, fmt.Errorf("create a cluster: %w", err)
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
 	if u.has(pendingName) {
@@ -35,7 +35,7 @@ func InitOffline(cfg config.Config, anyway bool) (setup api.Setup, err error) {
 		Founding: foundingConfig(cfg, opened.Identity),
 	}, opened.Stored)
 	if err != nil {
-		return api.Setup{}, fmt.Errorf("found a cluster: %w", err)
+		return api.Setup{}, fmt.Errorf("create a cluster: %w", err)
 	}
 	cluster := newClusterID()
 	if err := core.Found(cluster, cfg.Name); err != nil {
@@ -56,11 +56,11 @@ func InitOffline(cfg config.Config, anyway bool) (setup api.Setup, err error) {
 		}
 	}
 	if err := markFounder(cfg.DataDir, cluster); err != nil {
-		return api.Setup{}, fmt.Errorf("found a cluster: %w", err)
+		return api.Setup{}, fmt.Errorf("create a cluster: %w", err)
 	}
 	rd := core.Ready()
 	if err := db.Save(*rd.Save); err != nil {
-		return api.Setup{}, fmt.Errorf("found a cluster: %w", err)
+		return api.Setup{}, fmt.Errorf("create a cluster: %w", err)
 	}
 	return api.Setup{ClusterID: cluster.String(), Key: key.Text()}, nil
 }

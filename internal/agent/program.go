@@ -88,7 +88,7 @@ func (p *Program) begin(ctx context.Context, a *agent) error {
 	// A device that was in a cluster before joins that again.
 	if p.alone && !a.founded && len(a.opened.Identity.Replaces) == 0 {
 		if _, err := a.InitAnyway(ctx); err != nil && ctx.Err() == nil {
-			return fmt.Errorf("found a cluster of one device: %w", err)
+			return fmt.Errorf("create a cluster of one device: %w", err)
 		}
 	}
 	close(a.foundedAlone)

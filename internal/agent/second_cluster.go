@@ -20,7 +20,7 @@ const joiningName = "joining"
 
 const maxJoiningBytes = 64
 
-var errSecondCluster = fmt.Errorf("found a cluster: this device is meant for an existing cluster, and edgeraft status says why it has not joined; "+
+var errSecondCluster = fmt.Errorf("create a cluster: this device is meant for an existing cluster, and edgeraft status says why it has not joined; "+
 	"if that cluster is gone or has never existed, type: sudo edgeraft init --anyway; %w", app.ErrRefused)
 
 // noteJoining records that a key belongs to an existing cluster.
