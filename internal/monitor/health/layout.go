@@ -47,12 +47,11 @@ func Arrange(s api.Status) Layout {
 		l.lead(x, len(s.Members) > 0)
 		l.Continued = len(l.Rest)
 	}
-	self := Labelled(s).Node.Name
+	l.Notice, _ = OwnSettingsChanged(s)
 	for _, i := range causesFirst(s.Findings) {
 		switch x := s.Findings[i]; {
 		case i == first:
-		case x.Code == "settings_changed" && x.Device == self:
-			l.Notice = x
+		case isOwnSettingsChanged(s, x):
 		case slices.Contains(pastCodes, x.Code):
 			l.Past = append(l.Past, x)
 		default:

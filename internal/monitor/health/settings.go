@@ -24,10 +24,13 @@ func settingsInvalid(f *Facts) []found {
 
 // OwnSettingsChanged returns the finding that the agent which gave a status runs on older settings than its file.
 func OwnSettingsChanged(s api.Status) (_ api.Finding, changed bool) {
-	self := (&Facts{Status: s}).self()
-	i := slices.IndexFunc(s.Findings, func(x api.Finding) bool { return x.Code == codeSettingsChanged && x.Device == self })
+	i := slices.IndexFunc(s.Findings, func(x api.Finding) bool { return isOwnSettingsChanged(s, x) })
 	if i < 0 {
 		return api.Finding{}, false
 	}
 	return s.Findings[i], true
+}
+
+func isOwnSettingsChanged(s api.Status, x api.Finding) bool {
+	return x.Code == codeSettingsChanged && x.Device == Labelled(s).Node.Name
 }
