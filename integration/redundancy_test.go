@@ -20,13 +20,26 @@ type alarmLog struct {
 
 func newAlarmLog(t *testing.T) alarmLog {
 	l := alarmLog{t, filepath.Join(t.TempDir(), "alarm")}
-	if err := os.WriteFile(l.program, []byte("#!/bin/sh\necho $1:$EDGERAFT_CODE >> $0.log\n"), 0o700); err != nil {
+	if err := os.WriteFile(l.program, []byte("#!/bin/sh\n[ ! -e $0.refuses ] && echo $1:$EDGERAFT_CODE >> $0.log\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	return l
 }
 
 func (l alarmLog) setting() string { return "EDGERAFT_ON_ALARM=" + l.program }
+
+// refuse makes the program fail until accept is called.
+func (l alarmLog) refuse() {
+	if err := os.WriteFile(l.program+".refuses", nil, 0o600); err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+func (l alarmLog) accept() {
+	if err := os.Remove(l.program + ".refuses"); err != nil {
+		l.t.Fatal(err)
+	}
+}
 
 func (l alarmLog) await(want ...string) {
 	l.t.Helper()
