@@ -189,7 +189,7 @@ var online = []entry{
 	{"mqtt_disconnected", api.LevelLook, ofDevice, mqttDisconnected,
 		"there has been no connection to the broker for 2 minutes"},
 	{"alarm_failed", api.LevelLook, ofDevice, alarmFailed,
-		"the program of `on_alarm` cannot start, or has failed within the last hour"},
+		"the program of `on_alarm` cannot start, or has failed on [a message that still waits](docs/reference/monitoring-rules.md#when-the-program-fails)"},
 	{"home_assistant_failed", api.LevelLook, ofDevice, homeAssistantFailed,
 		"Home Assistant's broker refuses, or has been away for 2 minutes"},
 	{"bridge_failed", api.LevelLook, ofDevice, bridgeFailed,
