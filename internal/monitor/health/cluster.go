@@ -189,10 +189,6 @@ func (f *Facts) absent(state string, say func(m api.Member, name, since string) 
 		}
 		x := say(m, f.nameOf(m.ID), since)
 		x.device = f.nameOf(m.ID)
-		if heir, taken := f.heirOfAddress(m); taken { // it would answer a ping
-			x.detail = f.nameOf(heir) + " has its address now."
-			x.next = removeForGood(m)
-		}
 		x.detail += f.whileAway(m)
 		if better, ok := f.betterLeader(m); ok {
 			x.detail = fmt.Sprintf("It may well run, but has no path to %s, which leads now. Let %s lead.", f.nameOf(f.Status.Cluster.Leader), f.nameOf(better))
@@ -221,7 +217,12 @@ func memberSilent(f *Facts) []found {
 
 func memberMissing(f *Facts) []found {
 	return f.absent(api.MemberMissing, func(m api.Member, name, since string) found {
-		return found{text: missing(name, since), detail: "Check its power supply and its network cable.", next: reach(m.Address, m.Name)}
+		x := found{text: missing(name, since), detail: "Check its power supply and its network cable.", next: reach(m.Address, m.Name)}
+		if heir, ok := f.possibleHeir(m); ok { // it would answer in place of the missing one
+			x.detail = "Remove it if " + f.nameOf(heir) + " has replaced it. Otherwise check its power supply and its network cable."
+			x.next = removeForGood(m)
+		}
+		return x
 	})
 }
 
@@ -238,12 +239,13 @@ func removeForGood(m api.Member) string {
 	return format.Command("edgeraft members remove %s", m.ID) + "   (only if it never comes back)"
 }
 
-// heirOfAddress returns the ID of a running member that has the address of a missing one, as after the replacement of a card.
-func (f *Facts) heirOfAddress(m api.Member) (id string, ok bool) {
-	if m.Transport != "udp" || m.State == api.MemberSilent { // over MQTT, all have the address of the broker
-		return "", false
-	}
-	heirs := f.membersThat(func(other api.Member) bool { return isAlive(other) && other.Address == m.Address })
+// possibleHeir returns the ID of a running member with the name of a missing one, if no address tells the two apart.
+func (f *Facts) possibleHeir(m api.Member) (id string, ok bool) {
+	heirs := f.membersThat(func(other api.Member) bool {
+		sameAddress := other.Address == m.Address || AddressOf(other) == AddressOf(m)
+		isNamesake := isAlive(other) && other.Name == m.Name
+		return isNamesake && (m.Address == "" || sameAddress)
+	})
 	if len(heirs) == 0 {
 		return "", false
 	}

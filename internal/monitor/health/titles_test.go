@@ -83,12 +83,15 @@ func TestNamesakeChangesNoIdentity(t *testing.T) {
 	}
 }
 
-func TestNoPingForAnAddressThatAnotherMemberHas(t *testing.T) {
-	all, _ := Judge(facts(member(2, api.MemberMissing, time.Hour), func(f *Facts) {
-		f.Status.Members[2].Address = f.Status.Members[1].Address
-		f.Status.Members[2].Transport = "udp"
-	}))
-	if x := all[0]; !strings.HasPrefix(x.Detail, "cellar has its address now.") || !strings.HasPrefix(x.Next, "edgeraft members remove cccccccccccccccc") {
-		t.Errorf("%+v", x)
+func TestAdviceForAMissingNamesake(t *testing.T) {
+	const remove = "edgeraft members remove cccccccccccccccc"
+	for address, want := range map[string]string{"10.0.0.2:7521": remove, "": remove, "10.0.0.3:7521": "ping -c 3 10.0.0.3"} {
+		all, _ := Judge(facts(member(2, api.MemberMissing, time.Hour), func(f *Facts) {
+			f.Status.Members[2].Name = "cellar"
+			f.Status.Members[2].Address = address
+		}))
+		if !strings.HasPrefix(all[0].Next, want) {
+			t.Errorf("at %q: %+v", address, all[0])
+		}
 	}
 }
