@@ -1510,7 +1510,7 @@ components:
         role: {type: string, description: "`voter` or `learner`."}
         leader: {type: boolean, description: It is the leader.}
         self: {type: boolean, description: It is this device.}
-        address: {type: string, description: "The address at which this device reaches it. For this device itself, one at which it listens for UDP."}
+        address: {type: string, description: The address at which this device reaches it.}
         transport: {type: string, description: The transport by which this device reaches it.}
         state: {type: string, description: "[Whether it is heard](reference/findings.md#a-device-that-is-not-heard): `alive`, `restarting`, `silent`, `missing` or `gone`."}
         since: {type: string, description: "When it was last heard, in the format of RFC 3339. It is absent while the member is alive."}
@@ -1525,6 +1525,7 @@ components:
         joined_ms: {type: integer, format: int64, description: The time since this device saw it join.}
         lag: {type: integer, format: int64, description: The number of entries that it lacks. Only the leader reports this.}
         disk_short: {type: boolean, description: It is short of disk space. Only the leader and the member itself report this.}
+        ip: {type: string, description: "The IP address that it reports as its own, of IPv4 if it has one."}
         card_years: {type: number, description: The expected life of its card.}
         level: {type: integer, format: int64, deprecated: true, description: Use `version`.}
         clock_ahead_ms: {type: integer, format: int64, deprecated: true, description: Use `clock.time`.}

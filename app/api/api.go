@@ -291,6 +291,8 @@ type Member struct {
 	// DiskShort means that the member's disk has no space for new commands. Only the leader and the
 	// member itself know it.
 	DiskShort bool `json:"disk_short,omitempty"`
+	// IP is the address that the member reports as its own, of IPv4 if it has one. It is absent while it is unknown.
+	IP string `json:"ip,omitempty"`
 	// CardYears is the expected life of the member's card in years. It is absent while it is
 	// unknown.
 	CardYears float64 `json:"card_years,omitempty"`

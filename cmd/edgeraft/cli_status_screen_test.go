@@ -137,7 +137,7 @@ func TestLongTablesKeepTheTroubledRows(t *testing.T) {
 
 func threeDevices() api.Status {
 	return api.Status{Members: []api.Member{
-		{ID: "a", Name: "raspberrypi-kitchen", State: api.MemberAlive, Leader: true, Self: true, Address: "192.168.178.121:7521", Version: "0.7.0"},
+		{ID: "a", Name: "raspberrypi-kitchen", State: api.MemberAlive, Leader: true, Self: true, IP: "192.168.178.121", Version: "0.7.0"},
 		{ID: "b", Name: "Shed", State: api.MemberAlive, Transport: "mqtt", Address: "mqtt://broker:1883", Version: "0.6.0"},
 		{ID: "c", Name: "attic", State: api.MemberRestarting, Address: "[fd00::2]:7521", Since: "2020-01-02T12:00:00Z"},
 	}}

@@ -138,6 +138,8 @@ type device struct {
 	cancel    context.CancelFunc // ends the device
 	hurried   atomic.Bool        // it stops while leases run out, so it stores no hints
 
+	ip ownIP
+
 	badKeyFile    bool        // at the start
 	startedUnused bool        // see boltlog.Unused
 	backInCluster atomic.Bool // the cluster has listed one of replaces

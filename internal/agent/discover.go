@@ -52,6 +52,7 @@ func (t *discoveryTask) run(ctx context.Context) error {
 func (t *discoveryTask) moved(ctx context.Context) {
 	d := t.device
 	d.comms.Moved()
+	d.ip.forget()
 	d.addresses.moved.Wake()
 	_ = d.server.Discovered(ctx, "") // it fails only during shutdown
 }

@@ -45,6 +45,7 @@ func (a *agent) traits(d *device, s api.Status) health.Traits {
 	t.Bridge = a.brokers.bridgeSum()
 	t.Reach = d.reach.reach()
 	t.Broker = d.spare.place()
+	t.IP = d.ip.get(a.listensAt)
 	t.OneVoter = a.cfg.MaxVoters == 1
 	if s.Storage.Forecast != nil {
 		t.CardYears = health.RoundYears(s.Storage.Forecast.Years)

@@ -11,11 +11,9 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
-	"github.com/edgeraft/edgeraft/discovery"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/monitor/history"
 	"github.com/edgeraft/edgeraft/internal/monitor/web"
-	"github.com/edgeraft/edgeraft/internal/service/vip"
 )
 
 // pageKey is the key with the TCP port of the web page on all devices. Without the key the page is
@@ -59,7 +57,7 @@ func (a *agent) OpenPage(ctx context.Context, port int) (api.Page, error) {
 		return page, err
 	}
 	page.Token, _ = a.Token()
-	addresses := a.ownAddresses()
+	addresses := a.platform.Addresses(a.cfg.UDP.Interfaces)
 	if len(addresses) == 0 {
 		addresses = []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1})}
 	}
@@ -71,11 +69,6 @@ func (a *agent) OpenPage(ctx context.Context, port int) (api.Page, error) {
 		page.Links = append(page.Links, link)
 	}
 	return page, nil
-}
-
-// ownAddresses leaves out virtual IPs, which lead to another device after a failover, or nowhere.
-func (a *agent) ownAddresses() []netip.Addr {
-	return slices.DeleteFunc(discovery.Addresses(a.cfg.UDP.Interfaces), vip.IsVirtual)
 }
 
 // showPage opens the web page at its present port, or closes it. Both healthTask and OpenPage call it. Without

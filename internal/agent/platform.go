@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"net/netip"
 
 	"github.com/edgeraft/edgeraft/app"
 	"github.com/edgeraft/edgeraft/boltlog"
@@ -21,6 +22,7 @@ type Platform struct {
 	Listen         func(socket, group string) (net.Listener, error)
 	OpenUDP        func(config.UDPConfig) (UDPLink, error)
 	OpenMQTT       func(mqttcomms.Config) (MQTTLink, error)
+	Addresses      func(interfaces []string) []netip.Addr // without virtual IPs
 	WatchAddresses func(context.Context) <-chan struct{}
 	LogOptions     func(boltlog.Options) boltlog.Options
 }
@@ -48,6 +50,7 @@ func thisPlatform() Platform {
 		Listen:         app.Listen,
 		OpenUDP:        openUDP,
 		OpenMQTT:       func(cfg mqttcomms.Config) (MQTTLink, error) { return mqttcomms.New(cfg) },
+		Addresses:      ownAddresses,
 		WatchAddresses: discovery.Watch,
 		LogOptions:     func(opt boltlog.Options) boltlog.Options { return opt },
 	}

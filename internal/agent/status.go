@@ -3,7 +3,6 @@ package agent
 import (
 	"cmp"
 	"context"
-	"net/netip"
 	"os"
 	"slices"
 	"time"
@@ -23,29 +22,8 @@ import (
 // Status implements app.Node.
 func (a *agent) Status(ctx context.Context) (api.Status, error) {
 	f, err := a.judge(ctx)
-	a.fillOwnAddress(f.Status.Members)
 	a.fillDeprecated(&f.Status)
 	return f.Status, err
-}
-
-// fillOwnAddress is no part of the facts, because they are collected all the time and no finding needs it.
-func (a *agent) fillOwnAddress(members []api.Member) {
-	i := slices.IndexFunc(members, func(m api.Member) bool { return m.Self })
-	d := a.current()
-	if i < 0 || d == nil {
-		return
-	}
-	if d.comms.udp == nil {
-		return
-	}
-	listen, _ := netip.ParseAddrPort(a.cfg.UDP.Listen) // ":7521" gives no address
-	addresses := []netip.Addr{listen.Addr()}
-	if !listen.IsValid() || listen.Addr().IsUnspecified() {
-		addresses = a.ownAddresses()
-	}
-	if len(addresses) > 0 {
-		members[i].Address = netip.AddrPortFrom(addresses[0], uint16(d.comms.udp.Port())).String()
-	}
 }
 
 // facts returns the status without its answer and findings, and all further facts on which those depend.

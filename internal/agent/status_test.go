@@ -1,9 +1,6 @@
 package agent
 
-import (
-	"strings"
-	"testing"
-)
+import "testing"
 
 func TestStatusHasTheAddressOfThisDevice(t *testing.T) {
 	s := serve(t, folderOf(t, ""))
@@ -11,7 +8,7 @@ func TestStatusHasTheAddressOfThisDevice(t *testing.T) {
 	must(t, err)
 	st, err := s.Status(t.Context())
 	must(t, err)
-	if got := st.Members[0].Address; !strings.HasPrefix(got, "127.0.0.1:") || got == "127.0.0.1:0" {
+	if got := st.Members[0].IP; got != "127.0.0.1" {
 		t.Errorf("it listens on %s, and its address is %q", s.cfg.UDP.Listen, got)
 	}
 }

@@ -114,9 +114,12 @@ func ByName(members []api.Member) []api.Member {
 	})
 }
 
-// AddressOf returns the IP address of a member for people, or "" if it is not known. A status has the broker's
-// address for a member that this device reaches through MQTT.
+// AddressOf returns the IP address of a member for people, or "" if it is not known. An earlier release reports none,
+// and has the broker's address if this device reaches it through MQTT.
 func AddressOf(m api.Member) string {
+	if m.IP != "" {
+		return m.IP
+	}
 	if a, err := netip.ParseAddrPort(m.Address); err == nil {
 		return a.Addr().Unmap().String()
 	}

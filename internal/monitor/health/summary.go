@@ -32,6 +32,7 @@ func (s Summary) Shortened(whole uint32) Summary {
 		s.Traits[i].Programs = nil
 		s.Traits[i].App = nil
 		s.Traits[i].Reach = nil
+		s.Traits[i].IP = ""
 	}
 	return s
 }

@@ -2,6 +2,7 @@ package health
 
 import (
 	"math"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -25,6 +26,7 @@ type Traits struct {
 	Reach    map[string]tolerance.Reach `json:"r,omitempty"`
 	Broker   BrokerPlace                `json:"m,omitempty"`
 	OneVoter bool                       `json:"o,omitempty"` // max_voters is 1
+	IP       string                     `json:"i,omitempty"` // as in api.Member
 }
 
 // BrokerPlace tells where the MQTT broker of a device runs. A greater one depends more on the device.
@@ -71,6 +73,9 @@ func (f *Facts) AddTraits(all []Traits) {
 			continue
 		}
 		m.CardYears = min(max(all[at].CardYears, 0), mostCardYears)
+		if ip, err := netip.ParseAddr(all[at].IP); err == nil {
+			m.IP = ip.WithZone("").String()
+		}
 		if m.State != api.MemberAlive {
 			continue // the programs of this member may have ended
 		}

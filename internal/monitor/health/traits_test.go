@@ -79,3 +79,11 @@ func TestWantedElsewhere(t *testing.T) {
 		t.Errorf("a device that lags knows %v", got)
 	}
 }
+
+func TestAMemberIsShownWithTheAddressThatItReports(t *testing.T) {
+	f := facts(func(f *Facts) { f.Status.Members[1].Address = "[fe80::1%eth0]:7521" })
+	f.AddTraits(Decode(Summary{Traits: []Traits{{Device: "bbbbbb", IP: "10.0.0.2"}, {Device: "cccccc", IP: "\x1b[2J"}}}.Encode(1000)).Traits)
+	if m := f.Status.Members; AddressOf(m[1]) != "10.0.0.2" || AddressOf(m[2]) != "" {
+		t.Errorf("%+v", m)
+	}
+}

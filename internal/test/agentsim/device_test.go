@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"sync"
@@ -117,6 +118,7 @@ func (d *device) platform(power context.Context) agent.Platform {
 	return agent.Platform{
 		Boot:           d.boots,
 		LogOptions:     d.card.logOptions,
+		Addresses:      func([]string) []netip.Addr { return []netip.Addr{netip.MustParseAddr("192.168.178.100")} },
 		WatchAddresses: func(context.Context) <-chan struct{} { return nil },
 		Listen: func(string, string) (net.Listener, error) {
 			d.mu.Lock()
