@@ -14,7 +14,7 @@ import (
 // saveTimeout limits the wait for the card, because a stuck card needs an alarm, too.
 const saveTimeout = 2 * time.Second
 
-// Notifier does the I/O for a desk: it stores the books, shares them, and runs the program of on_alarm.
+// Notifier does the I/O for a dispatcher: it stores the ledgers, shares them, and runs the program of on_alarm.
 type Notifier struct {
 	program string // "" without on_alarm
 	run     func(ctx context.Context, program string, m message, text string) (output string, err error)
@@ -22,15 +22,15 @@ type Notifier struct {
 	log     *slog.Logger
 	changed wakeup.Signal
 	memory  memory
-	saves   chan chan struct{} // requests to save the books; each is closed when that is done
-	given   map[string]version // the books that running members have, by their IDs; only Run uses it
+	saves   chan chan struct{} // requests to save the ledgers; each is closed when that is done
+	given   map[string]version // the ledgers that running members have, by their IDs; only Run uses it
 
-	mu        sync.Mutex
-	desk      desk
-	interrupt context.CancelFunc // ends the program that runs
+	mu         sync.Mutex
+	dispatcher dispatcher
+	interrupt  context.CancelFunc // ends the program that runs
 }
 
-// New returns a Notifier that keeps its books in a file. With the program "" it only keeps a copy for the other members.
+// New returns a Notifier that keeps its ledgers in a file. With the program "" it only keeps a copy for the other members.
 func New(program, file string, call Call, log *slog.Logger) *Notifier {
 	n := &Notifier{
 		program: program, run: runProgram, call: call, log: log,
@@ -40,7 +40,7 @@ func New(program, file string, call Call, log *slog.Logger) *Notifier {
 	if err != nil {
 		log.Warn("alarms from before the start may be repeated", "error", err)
 	}
-	n.desk.resume(before.Shared, before.Own, time.Now())
+	n.dispatcher.resume(before.Shared, before.Own, time.Now())
 	return n
 }
 
@@ -54,27 +54,27 @@ func (n *Notifier) Problems() (unstartable, refusal string) {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.desk.refusal == nil {
+	if n.dispatcher.refusal == nil {
 		return "", ""
 	}
-	return "", n.desk.refusal.Error()
+	return "", n.dispatcher.refusal.Error()
 }
 
 // Update raises and ends the alarms for a new status. It does no I/O. olderLeader is true if the leader runs a release
-// that shares no book.
+// that shares no ledger.
 func (n *Notifier) Update(s api.Status, olderLeader bool) {
 	if n.program != "" {
-		n.change(func(d *desk) { d.observe(s, olderLeader, time.Now()) })
+		n.change(func(d *dispatcher) { d.observe(s, olderLeader, time.Now()) })
 	}
 }
 
-// change applies a change to the desk. It ends the program if its message is no longer this device's to send, so that
+// change applies a change to the dispatcher. It ends the program if its message is no longer this device's to send, so that
 // the message cannot arrive after those of the next leader.
-func (n *Notifier) change(apply func(*desk)) {
+func (n *Notifier) change(apply func(*dispatcher)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	apply(&n.desk)
-	if m := n.desk.running; m != nil && !n.desk.holds(*m) {
+	apply(&n.dispatcher)
+	if m := n.dispatcher.running; m != nil && !n.dispatcher.holds(*m) {
 		n.interrupt()
 	}
 	n.changed.Wake()
@@ -86,7 +86,7 @@ func (n *Notifier) Run(ctx context.Context) error {
 	defer saver.Wait()
 	saver.Go(func() { n.runSaver(ctx) })
 	for ctx.Err() == nil {
-		// The message is chosen first, so that the books which are saved and shared have it.
+		// The message is chosen first, so that the ledgers which are saved and shared have it.
 		m, pause, waits := n.next()
 		n.save(ctx)
 		n.share(ctx)
@@ -108,8 +108,8 @@ func (n *Notifier) Run(ctx context.Context) error {
 func (n *Notifier) next() (m message, pause time.Duration, waits bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	m, waits = n.desk.next()
-	return m, time.Until(n.desk.retryAt), waits && n.program != ""
+	m, waits = n.dispatcher.next()
+	return m, time.Until(n.dispatcher.retryAt), waits && n.program != ""
 }
 
 // send runs the program for a message, unless another one is next by now.
@@ -118,9 +118,9 @@ func (n *Notifier) send(ctx context.Context, m message) {
 	defer cancel()
 	n.mu.Lock()
 	n.interrupt = cancel
-	begun := n.desk.begin(m)
-	text := n.desk.text(m)
-	repeats := n.desk.refusal != nil
+	begun := n.dispatcher.begin(m)
+	text := n.dispatcher.text(m)
+	repeats := n.dispatcher.refusal != nil
 	n.mu.Unlock()
 	if !begun { // the change that has caused this wakes Run again
 		return
@@ -129,10 +129,10 @@ func (n *Notifier) send(ctx context.Context, m message) {
 	if failed := err != nil && ctx.Err() == nil; failed && !repeats {
 		n.log.Error("the program of on_alarm failed, and is run again until it succeeds", "program", n.program, "error", err, "output", output)
 	}
-	n.change(func(d *desk) { d.finish(m, err, time.Now()) })
+	n.change(func(d *dispatcher) { d.finish(m, err, time.Now()) })
 }
 
-// save returns when the books are on the card, or after saveTimeout.
+// save returns when the ledgers are on the card, or after saveTimeout.
 func (n *Notifier) save(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()
@@ -151,7 +151,7 @@ func (n *Notifier) runSaver(ctx context.Context) {
 	for {
 		select {
 		case saved := <-n.saves:
-			_ = n.memory.store(n.books()) // a full disk has a finding of its own, and the next status tries again
+			_ = n.memory.store(n.ledgers()) // a full disk has a finding of its own, and the next status tries again
 			close(saved)
 		case <-ctx.Done():
 			return
@@ -159,8 +159,8 @@ func (n *Notifier) runSaver(ctx context.Context) {
 	}
 }
 
-func (n *Notifier) books() books {
+func (n *Notifier) ledgers() ledgers {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return books{Shared: n.desk.shared.clone(), Own: n.desk.own.clone()}
+	return ledgers{Shared: n.dispatcher.shared.clone(), Own: n.dispatcher.own.clone()}
 }

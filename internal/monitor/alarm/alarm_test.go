@@ -10,9 +10,9 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
-// lead is update on a leader whose book has room.
+// lead is update on a leader whose ledger has room.
 func (c *choice) lead(s api.Status, at time.Time) []message {
-	return c.update(s, at, book{}.room(), book{}.room())
+	return c.update(s, at, ledger{}.room(), ledger{}.room())
 }
 
 // withServices returns the status of a leader with the services x and y in these states.
@@ -151,7 +151,7 @@ func alarmsOf(t *testing.T, story []situation) (got string) {
 	for _, step := range story {
 		if step.restart {
 			file := memory{path: filepath.Join(t.TempDir(), "alarms.json")}
-			stored := file.store(books{Shared: book{Open: leader.open(false)}})
+			stored := file.store(ledgers{Shared: ledger{Open: leader.open(false)}})
 			before, err := file.load()
 			if err := errors.Join(stored, err); err != nil {
 				t.Fatal(err)

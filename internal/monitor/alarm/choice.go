@@ -41,10 +41,10 @@ type knownFinding struct {
 	lasted bool      // until it was due, so there was an alarm
 }
 
-// room is what a book still takes. A device has none in a book that it may not change.
+// room is what a ledger still takes. A device has none in a ledger that it may not change.
 type room struct{ messages, alarms int }
 
-// resume replaces the open alarms by those of the books.
+// resume replaces the open alarms by those of the ledgers.
 func (c *choice) resume(all []announced, at time.Time) {
 	var open []*knownFinding
 	for _, x := range all {

@@ -25,7 +25,7 @@ func TestWhatTheProgramGets(t *testing.T) {
 	program := script(t, `echo "$1: $2 ($EDGERAFT_CODE on $EDGERAFT_DEVICE: $EDGERAFT_NEXT) $EDGERAFT_SERVICE/$EDGERAFT_SERVICES/$EDGERAFT_CAUSE/$EDGERAFT_SUBJECT"`)
 	x := api.Finding{Code: "disk_full", Device: "attic", Text: "The disk of attic is full.", Detail: "Free 4 MiB.", Next: "df -h",
 		Service: "a", Services: []string{"a", "b"}, Cause: "disk_full", Subject: "a1"}
-	var d desk
+	var d dispatcher
 	for want, m := range map[string]message{
 		"problem: The disk of attic is full. Free 4 MiB. (disk_full on attic: df -h) a/a b/disk_full/a1\n": {Finding: x},
 		"over: The disk of attic is full. (disk_full on attic: ) a/a b/disk_full/a1\n":                     announced{Finding: x}.over(),

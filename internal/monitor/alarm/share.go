@@ -18,10 +18,10 @@ const shareTimeout = 5 * time.Second
 // Call passes a request to Notifier.Serve on the member with an ID, and returns the answer.
 type Call func(ctx context.Context, member string, request []byte) ([]byte, error)
 
-// offer is the request of a leader. The answer is the member's book if that is newer, and otherwise an empty book.
+// offer is the request of a leader. The answer is the member's ledger if that is newer, and otherwise an empty ledger.
 type offer struct {
 	Cluster string `json:"cluster"`
-	Book    book   `json:"book"`
+	Ledger  ledger `json:"ledger"`
 }
 
 // Serve answers the Call of a leader.
@@ -30,10 +30,10 @@ func (n *Notifier) Serve(ctx context.Context, request []byte) ([]byte, error) {
 	if err := json.Unmarshal(request, &o); err != nil {
 		return nil, fmt.Errorf("read the leader's alarms: %w", err)
 	}
-	var newer book
-	n.change(func(d *desk) {
-		d.adopt(o.Book, o.Cluster, time.Now())
-		if d.shared.Version.newerThan(o.Book.Version, o.Cluster) {
+	var newer ledger
+	n.change(func(d *dispatcher) {
+		d.adopt(o.Ledger, o.Cluster, time.Now())
+		if d.shared.Version.newerThan(o.Ledger.Version, o.Cluster) {
 			newer = d.shared.clone()
 		}
 	})
@@ -41,15 +41,15 @@ func (n *Notifier) Serve(ctx context.Context, request []byte) ([]byte, error) {
 	return json.Marshal(newer)
 }
 
-// share gives a leader's book to the running members that lack it, and takes a newer one from them. A new leader asks all
+// share gives a leader's ledger to the running members that lack it, and takes a newer one from them. A new leader asks all
 // members, because it does not know yet which of them run.
 func (n *Notifier) share(ctx context.Context) {
 	n.mu.Lock()
-	status := n.desk.status
-	term := n.desk.term()
-	leads := n.desk.leads()
-	isNew := !n.desk.keepsBook()
-	o := offer{status.Cluster.ID, n.desk.shared.clone()}
+	status := n.dispatcher.status
+	term := n.dispatcher.term()
+	leads := n.dispatcher.leads()
+	isNew := !n.dispatcher.keepsLedger()
+	o := offer{status.Cluster.ID, n.dispatcher.shared.clone()}
 	n.mu.Unlock()
 	if !leads {
 		return
@@ -61,7 +61,7 @@ func (n *Notifier) share(ctx context.Context) {
 			delete(n.given, m.ID)
 		}
 		given, known := n.given[m.ID]
-		has := m.ID == status.Node.ID || (known && given == o.Book.Version)
+		has := m.ID == status.Node.ID || (known && given == o.Ledger.Version)
 		if !has && (isNew || runs) {
 			lacking = append(lacking, m.ID)
 		}
@@ -70,7 +70,7 @@ func (n *Notifier) share(ctx context.Context) {
 	defer cancel()
 	n.offerToAll(ctx, lacking, o)
 	if isNew {
-		n.change(func(d *desk) { d.gathered = term })
+		n.change(func(d *dispatcher) { d.gathered = term })
 	}
 }
 
@@ -86,7 +86,7 @@ func (n *Notifier) offerToAll(ctx context.Context, members []string, o offer) {
 			n.log.Debug("a device has not taken the list of alarms", "device", member, "error", failures[i])
 			continue
 		}
-		n.given[member] = o.Book.Version
+		n.given[member] = o.Ledger.Version
 	}
 }
 
@@ -99,10 +99,10 @@ func (n *Notifier) offerTo(ctx context.Context, member string, o offer) error {
 	if err != nil {
 		return err
 	}
-	var newer book
+	var newer ledger
 	if err := json.Unmarshal(answer, &newer); err != nil {
 		return fmt.Errorf("read the answer: %w", err)
 	}
-	n.change(func(d *desk) { d.adopt(newer, o.Cluster, time.Now()) })
+	n.change(func(d *dispatcher) { d.adopt(newer, o.Cluster, time.Now()) })
 	return nil
 }

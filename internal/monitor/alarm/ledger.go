@@ -8,23 +8,23 @@ import (
 )
 
 const (
-	// maxWaiting limits the messages in a book. While it is full, no alarm begins or ends. What still differs when there
+	// maxWaiting limits the messages in a ledger. While it is full, no alarm begins or ends. What still differs when there
 	// is room again gets its message then.
 	maxWaiting = 128
 	// maxOvertaken limits the refused "over" messages that problems have overtaken. Beyond it, the oldest is dropped.
 	maxOvertaken = maxWaiting / 2
-	// maxOpen limits the open alarms in a book. Further findings wait for theirs. All services may fail at once.
+	// maxOpen limits the open alarms in a ledger. Further findings wait for theirs. All services may fail at once.
 	maxOpen = 256
 )
 
-// book records the alarms of the cluster, or those that one device has raised without a leader.
-type book struct {
+// ledger records the alarms of the cluster, or those that one device has raised without a leader.
+type ledger struct {
 	Version version     `json:"version,omitzero"`
 	Open    []announced `json:"open,omitempty"`
 	Waiting []message   `json:"waiting,omitempty"` // oldest first
 }
 
-// version orders the books of a cluster. Only the leader of a term changes the book in that term.
+// version orders the ledgers of a cluster. Only the leader of a term changes the ledger in that term.
 type version struct {
 	Cluster string `json:"cluster"`
 	Term    uint64 `json:"term"`
@@ -52,28 +52,30 @@ func (m message) is(other message) bool {
 	return m.Same(other.Finding) && m.Over == other.Over && m.Alone == other.Alone
 }
 
-func (b book) clone() book { return book{b.Version, slices.Clone(b.Open), slices.Clone(b.Waiting)} }
+func (l ledger) clone() ledger {
+	return ledger{l.Version, slices.Clone(l.Open), slices.Clone(l.Waiting)}
+}
 
 // room returns how many alarms may begin and end.
-func (b book) room() room {
-	return room{messages: maxWaiting - len(b.Waiting), alarms: maxOpen - len(b.Open)}
+func (l ledger) room() room {
+	return room{messages: maxWaiting - len(l.Waiting), alarms: maxOpen - len(l.Open)}
 }
 
 // remove takes out a message that the program has taken. A problem also outdates its own "over" that it has overtaken.
-func (b *book) remove(m message) {
-	i := slices.IndexFunc(b.Waiting, m.is)
+func (l *ledger) remove(m message) {
+	i := slices.IndexFunc(l.Waiting, m.is)
 	if i < 0 {
 		return
 	}
-	overtaken := slices.DeleteFunc(slices.Clone(b.Waiting[:i]), func(over message) bool { return over.Same(m.Finding) })
+	overtaken := slices.DeleteFunc(slices.Clone(l.Waiting[:i]), func(over message) bool { return over.Same(m.Finding) })
 	overtaken = overtaken[max(len(overtaken)-maxOvertaken, 0):]
-	b.Waiting = append(overtaken, b.Waiting[i+1:]...)
+	l.Waiting = append(overtaken, l.Waiting[i+1:]...)
 }
 
 // dropUntold takes out both messages of each alarm that has ended before the program took its problem.
-func (b *book) dropUntold() {
+func (l *ledger) dropUntold() {
 	var kept []message
-	for _, m := range b.Waiting {
+	for _, m := range l.Waiting {
 		untold := slices.IndexFunc(kept, func(problem message) bool {
 			return !problem.Over && !problem.stored && problem.Same(m.Finding)
 		})
@@ -83,10 +85,10 @@ func (b *book) dropUntold() {
 		}
 		kept = append(kept, m)
 	}
-	b.Waiting = kept
+	l.Waiting = kept
 }
 
 // tells reports whether an open alarm stands for a finding.
-func (b book) tells(x api.Finding) bool {
-	return slices.ContainsFunc(b.Open, func(open announced) bool { return open.standsFor(x) })
+func (l ledger) tells(x api.Finding) bool {
+	return slices.ContainsFunc(l.Open, func(open announced) bool { return open.standsFor(x) })
 }

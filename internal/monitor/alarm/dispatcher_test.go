@@ -12,9 +12,9 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
-// clerk drives the desk of the device "a", which has a program that takes the messages which it accepts.
+// clerk drives the dispatcher of the device "a", which has a program that takes the messages which it accepts.
 type clerk struct {
-	desk
+	dispatcher
 	at      time.Time
 	leader  string
 	accepts func(message) bool
@@ -22,7 +22,7 @@ type clerk struct {
 }
 
 func newClerk(leader string, accepts func(message) bool) *clerk {
-	return &clerk{desk: desk{gathered: version{Cluster: "home"}}, at: time.Unix(0, 0), leader: leader, accepts: accepts}
+	return &clerk{dispatcher: dispatcher{gathered: version{Cluster: "home"}}, at: time.Unix(0, 0), leader: leader, accepts: accepts}
 }
 
 func acceptsAll(message) bool { return true }
@@ -72,7 +72,7 @@ func TestAScriptThatRefusesEachOverGetsEachProblem(t *testing.T) {
 	}
 }
 
-func TestAFullBookEndsWithThePresent(t *testing.T) {
+func TestAFullLedgerEndsWithThePresent(t *testing.T) {
 	c := newClerk("a", refusesAll)
 	for i := range maxWaiting {
 		c.see(failedQueue(i))
@@ -99,7 +99,7 @@ func TestTheClusterTakesOverAnAlarmOfOneDevice(t *testing.T) {
 	c.leader = "a"
 	c.see(lowDisk)
 	if len(c.shared.Open) != 1 || len(c.own.Open) != 0 {
-		t.Errorf("the books are %+v and %+v", c.shared, c.own)
+		t.Errorf("the ledgers are %+v and %+v", c.shared, c.own)
 	}
 	c.accepts = acceptsAll
 	c.see()
@@ -149,11 +149,11 @@ func TestAlarmsAboutTheProgram(t *testing.T) {
 	c.expect(t, "+alarm_failed b")
 }
 
-func TestABookOfAnotherClusterIsTheOldest(t *testing.T) {
+func TestALedgerOfAnotherClusterIsTheOldest(t *testing.T) {
 	c := newClerk("a", acceptsAll)
 	c.shared.Version = version{Cluster: "before the restore", Term: 50}
 	c.see(failedQueue(1))
-	c.adopt(book{Version: version{Cluster: "before the restore", Term: 51}}, "home", c.at)
+	c.adopt(ledger{Version: version{Cluster: "before the restore", Term: 51}}, "home", c.at)
 	c.see()
 	c.expect(t, "+queue_failed 1, -queue_failed 1")
 }
@@ -177,9 +177,9 @@ func TestFormatOfMemory(t *testing.T) {
 		`"own":{"open":[{"code":"x","level":"","text":"t","alone":true}]}}`
 	x := api.Finding{Code: "x", Text: "t"}
 	file := memory{path: filepath.Join(t.TempDir(), "alarms.json")}
-	stored := file.store(books{
-		Shared: book{Version: version{"c", 3, 4}, Waiting: []message{{Finding: x, Over: true}}},
-		Own:    book{Open: []announced{{Finding: x, Alone: true}}},
+	stored := file.store(ledgers{
+		Shared: ledger{Version: version{"c", 3, 4}, Waiting: []message{{Finding: x, Over: true}}},
+		Own:    ledger{Open: []announced{{Finding: x, Alone: true}}},
 	})
 	text, read := os.ReadFile(file.path)
 	loaded, err := file.load()

@@ -15,14 +15,14 @@ const (
 	maxPause   = time.Minute
 )
 
-// desk has the books of one device, and decides which message its program gets next.
-type desk struct {
+// dispatcher has the ledgers of one device, and decides which message its program gets next.
+type dispatcher struct {
 	choice choice
-	shared book // the cluster's, as far as this device knows it
-	own    book
+	shared ledger // the cluster's, as far as this device knows it
+	own    ledger
 
 	status   api.Status // the latest
-	gathered version    // the cluster and the term in which this device has asked all members for their books
+	gathered version    // the cluster and the term in which this device has asked all members for their ledgers
 
 	running *message // the one for which the program runs
 	refusal error    // of the last run, while a message waits
@@ -32,8 +32,8 @@ type desk struct {
 	overtakes bool
 }
 
-// resume takes the books from before the agent's start.
-func (d *desk) resume(shared, own book, at time.Time) {
+// resume takes the ledgers from before the agent's start.
+func (d *dispatcher) resume(shared, own ledger, at time.Time) {
 	d.shared = shared
 	d.own = own
 	for i := range d.own.Waiting {
@@ -42,28 +42,30 @@ func (d *desk) resume(shared, own book, at time.Time) {
 	d.choice.resume(slices.Concat(shared.Open, own.Open), at)
 }
 
-func (d *desk) term() version { return version{Cluster: d.status.Cluster.ID, Term: d.status.Node.Term} }
+func (d *dispatcher) term() version {
+	return version{Cluster: d.status.Cluster.ID, Term: d.status.Node.Term}
+}
 
-func (d *desk) leads() bool {
+func (d *dispatcher) leads() bool {
 	return d.status.Cluster.Leader != "" && d.status.Cluster.Leader == d.status.Node.ID
 }
 
-// keepsBook reports whether this device may change the shared book, and send its messages.
-func (d *desk) keepsBook() bool { return d.leads() && d.gathered == d.term() }
+// keepsLedger reports whether this device may change the shared ledger, and send its messages.
+func (d *dispatcher) keepsLedger() bool { return d.leads() && d.gathered == d.term() }
 
-// countChange gives the shared book its next version.
-func (d *desk) countChange() {
+// countChange gives the shared ledger its next version.
+func (d *dispatcher) countChange() {
 	if now := d.term(); now.newerThan(d.shared.Version, now.Cluster) {
 		d.shared.Version = now
 	}
 	d.shared.Version.Changes++
 }
 
-// observe raises and ends the alarms for a new status. A leader of an earlier release shares no book, but goes by the
+// observe raises and ends the alarms for a new status. A leader of an earlier release shares no ledger, but goes by the
 // same findings. So this device then notes the alarms without sending them, and does not repeat them when it leads.
-func (d *desk) observe(s api.Status, olderLeader bool, at time.Time) {
+func (d *dispatcher) observe(s api.Status, olderLeader bool, at time.Time) {
 	d.status = s
-	keeps := d.keepsBook()
+	keeps := d.keepsLedger()
 	mirrors := olderLeader && len(d.shared.Waiting) == 0
 	var sharedRoom room
 	if keeps || mirrors {
@@ -85,8 +87,8 @@ func (d *desk) observe(s api.Status, olderLeader bool, at time.Time) {
 	d.tidy()
 }
 
-// adopt takes the shared book of another member if it is newer.
-func (d *desk) adopt(other book, cluster string, at time.Time) {
+// adopt takes the shared ledger of another member if it is newer.
+func (d *dispatcher) adopt(other ledger, cluster string, at time.Time) {
 	if !other.Version.newerThan(d.shared.Version, cluster) {
 		return
 	}
@@ -96,7 +98,7 @@ func (d *desk) adopt(other book, cluster string, at time.Time) {
 }
 
 // tidy drops the own alarms that need no message any more.
-func (d *desk) tidy() {
+func (d *dispatcher) tidy() {
 	// The leader ends an alarm that it has taken over. A late message of this device could contradict it.
 	d.choice.forgetOwn(d.shared.tells)
 	d.own.Waiting = slices.DeleteFunc(d.own.Waiting, func(m message) bool { return d.shared.tells(m.Finding) })
@@ -112,21 +114,21 @@ func (d *desk) tidy() {
 }
 
 // waiting returns the messages that this device has to send.
-func (d *desk) waiting() []message {
-	if !d.keepsBook() {
+func (d *dispatcher) waiting() []message {
+	if !d.keepsLedger() {
 		return d.own.Waiting
 	}
 	return slices.Concat(d.own.Waiting, d.shared.Waiting)
 }
 
 // holds reports whether this device still has to send a message.
-func (d *desk) holds(m message) bool {
+func (d *dispatcher) holds(m message) bool {
 	return slices.ContainsFunc(d.waiting(), m.is)
 }
 
 // next returns the oldest message, which is due at retryAt. A refused "over" does not hold back a problem, because a script
 // such as `[ "$1" = problem ] && notify` refuses each one.
-func (d *desk) next() (m message, ok bool) {
+func (d *dispatcher) next() (m message, ok bool) {
 	waiting := d.waiting()
 	if len(waiting) == 0 {
 		return message{}, false
@@ -140,7 +142,7 @@ func (d *desk) next() (m message, ok bool) {
 func isProblem(m message) bool { return !m.Over }
 
 // begin notes that the program runs for a message. It returns false if that message is no longer the next one.
-func (d *desk) begin(m message) bool {
+func (d *dispatcher) begin(m message) bool {
 	if next, waits := d.next(); !waits || !next.is(m) {
 		return false
 	}
@@ -149,7 +151,7 @@ func (d *desk) begin(m message) bool {
 }
 
 // finish notes how the program has ended for a message.
-func (d *desk) finish(m message, err error, at time.Time) {
+func (d *dispatcher) finish(m message, err error, at time.Time) {
 	defer d.tidy()
 	d.running = nil
 	d.overtakes = err != nil && m.Over && slices.ContainsFunc(d.waiting(), isProblem)
@@ -168,7 +170,7 @@ func (d *desk) finish(m message, err error, at time.Time) {
 	}
 }
 
-func (d *desk) remove(m message) {
+func (d *dispatcher) remove(m message) {
 	if m.Alone {
 		d.own.remove(m)
 		return
@@ -178,7 +180,7 @@ func (d *desk) remove(m message) {
 }
 
 // text returns the words of a message. An "over" names a worse problem that lasts, so that it is not taken for an all-clear.
-func (d *desk) text(m message) string {
+func (d *dispatcher) text(m message) string {
 	if !m.Over {
 		return strings.TrimSpace(m.Text + " " + m.Detail)
 	}
