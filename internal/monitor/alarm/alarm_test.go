@@ -135,11 +135,19 @@ func TestOneCauseIsOneAlarm(t *testing.T) {
 				{lasts: minute, attic: api.MemberMissing},
 			}, "+service_down-service_down",
 		},
+		"the standby is removed": {
+			[]situation{{lasts: time.Hour, attic: api.MemberMissing, findings: append(missing, alone...)}, {lasts: 3 * minute, findings: alone}},
+			"+member_missing-member_missing+no_standby-no_standby",
+		},
+		"the standby returns and copies": {
+			[]situation{{lasts: time.Hour, attic: api.MemberMissing, findings: append(missing, alone...)}, {lasts: 9 * minute, standby: copying, findings: alone}},
+			"+member_missing-member_missing",
+		},
 		"the standby catches up":    {[]situation{{lasts: 5 * minute, standby: copying, findings: alone}}, ""},
 		"the standby never does":    {[]situation{{lasts: time.Hour, standby: copying, findings: alone}}, "+no_standby-no_standby"},
 		"the standby has no reason": {[]situation{{lasts: minute, findings: alone}}, "+no_standby-no_standby"},
 	} {
-		if got := alarmsOf(t, append(c.story, situation{lasts: minute})); got != c.want {
+		if got := alarmsOf(t, append(c.story, situation{lasts: minute, standby: api.Standby{Ready: true}})); got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}

@@ -122,7 +122,7 @@ func (c *choice) assign(s api.Status, at time.Time) map[*knownFinding]bool {
 	a := assignment{findings, make([]bool, len(findings)), s.Members}
 	present := map[*knownFinding]bool{}
 	c.assignToOpen(a, true, present)
-	if s.Cluster.Leader != "" { // the cluster takes over what a device has raised alone
+	if s.Cluster.Leader != "" { // the cluster needs an alarm of its own, which outlasts this device
 		clear(a.taken)
 	}
 	c.assignToOpen(a, false, present)

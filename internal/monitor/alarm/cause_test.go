@@ -181,3 +181,29 @@ func TestAnAlarmIsNotOverWhileNobodyCanTell(t *testing.T) {
 		}
 	}
 }
+
+func TestTheRebootOfTheOnlyHolderEndsNoAlarm(t *testing.T) {
+	alone := api.Finding{Code: "no_standby", Level: api.LevelLook, Cause: api.CauseNoOtherDevice, Subject: "b", Service: "x"}
+	var leader choice
+	at := time.Now()
+	got := ""
+	for _, step := range []struct {
+		holder string
+		runs   bool
+	}{{api.MemberAlive, true}, {api.MemberRestarting, false}, {api.MemberAlive, false}, {api.MemberAlive, true}} {
+		s := api.Status{Cluster: api.Cluster{Leader: "a"}, Members: []api.Member{{ID: "b", Name: "attic", State: step.holder}}}
+		if step.runs {
+			s.Services = []api.Service{{Name: "x", State: api.ServiceRunning}}
+			s.Findings = []api.Finding{alone}
+		}
+		for range 60 {
+			at = at.Add(time.Second)
+			for _, one := range leader.lead(s, at) {
+				got += signed(one)
+			}
+		}
+	}
+	if got != "+no_standby" {
+		t.Errorf("%q", got)
+	}
+}

@@ -16,7 +16,7 @@ const (
 	alarmAfter = 10 * time.Second
 	// reportsAfter is the time that a device gets after its start to find its troubles again. Several take it health.MissingAfter.
 	reportsAfter = health.MissingAfter + alarmAfter
-	// catchUpFor is the time that a service gets to have a standby again, once the reason for the lack has ended.
+	// catchUpFor is the time that a standby gets to copy the data, once the reason for the lack of one has ended.
 	catchUpFor = 10 * time.Minute
 )
 
@@ -27,9 +27,16 @@ type choice struct{ known []*knownFinding }
 // announced is a finding for which there was an alarm.
 type announced struct {
 	api.Finding
-	Alone bool `json:"alone,omitempty"` // this device raised it without a leader
+	origin
 	// Covers has the findings that the alarm has last stood for, without their texts, and with the IDs of their devices.
 	Covers []api.Finding `json:"covers,omitempty"`
+}
+
+// origin tells who has raised an alarm.
+type origin struct {
+	Alone bool `json:"alone,omitempty"` // this device raised it without a leader
+	// Sender is then its ID. It is absent in the files of earlier releases.
+	Sender string `json:"sender,omitempty"`
 }
 
 // knownFinding is a finding that needs a person.
@@ -70,11 +77,6 @@ func (c *choice) open(alone bool) (all []announced) {
 	return all
 }
 
-// forgetOwn drops alarms of this device alone, without a message.
-func (c *choice) forgetOwn(match func(api.Finding) bool) {
-	c.known = slices.DeleteFunc(c.known, func(k *knownFinding) bool { return k.Alone && match(k.Finding) })
-}
-
 // update returns the messages for a new status. The ends come first, so that a new problem has the last word.
 func (c *choice) update(s api.Status, at time.Time, shared, own room) (messages []message) {
 	roomOf := map[bool]*room{false: &shared, true: &own} // by announced.Alone
@@ -109,15 +111,17 @@ func (c *choice) update(s api.Status, at time.Time, shared, own room) (messages 
 		free.messages--
 		free.alarms--
 		k.lasted = true
-		k.Alone = alone
-		messages = append(messages, message{Finding: k.Finding, Alone: alone})
+		if alone {
+			k.origin = origin{Alone: true, Sender: s.Node.ID}
+		}
+		messages = append(messages, message{Finding: k.Finding, origin: k.origin})
 	}
 	return messages
 }
 
 // over returns the message for the end of an alarm, which has no advice.
 func (a announced) over() message {
-	m := message{Finding: a.Finding, Over: true, Alone: a.Alone}
+	m := message{Finding: a.Finding, Over: true, origin: a.origin}
 	m.Detail = ""
 	m.Next = ""
 	m.Also = nil
@@ -158,7 +162,8 @@ func (c *choice) postpone(k *knownFinding, s api.Status, at time.Time) {
 		copying = copying || slices.ContainsFunc(one.Standbys, service.Copying)
 	}
 	if explained {
-		k.due = at.Add(catchUpFor)
+		k.began = at
+		k.due = at.Add(reportsAfter)
 	} else if copying {
 		k.due = later(k.due, k.began.Add(catchUpFor))
 	}
@@ -203,7 +208,7 @@ func (k *knownFinding) unsettled(status api.Status, s api.Service) bool {
 		return s.State == api.ServiceStarting && k.Code != api.WarningDataStuck
 	case k.isHiddenByAStop() && slices.ContainsFunc(status.Findings, stops):
 		return true
-	case harmOf(k.Finding) == noStandby && lacksStandby(status, s): // the finding of the reason may stand for it
+	case harmOf(k.Finding) == noStandby && !service.HasStandby(s): // the finding also ends when the service stops, or is pinned
 		return true
 	}
 	return s.State == api.ServiceStarting || slices.ContainsFunc(status.Findings, waits)
@@ -211,12 +216,7 @@ func (k *knownFinding) unsettled(status api.Status, s api.Service) bool {
 
 // isHiddenByAStop reports whether the finding about a service that fails or is down takes the place of this one.
 func (k *knownFinding) isHiddenByAStop() bool {
-	return harmOf(k.Finding) != noHarm || slices.Contains([]string{api.WarningDataStuck, "no_equal_standby", "service_address"}, k.Code)
-}
-
-func lacksStandby(status api.Status, s api.Service) bool {
-	shouldFailOver := s.State == api.ServiceRunning && !s.Pinned && len(status.Members) > 1
-	return shouldFailOver && !service.HasStandby(s)
+	return harmOf(k.Finding).stopsService() || slices.Contains([]string{api.WarningDataStuck, "no_equal_standby", "service_address"}, k.Code)
 }
 
 // hiddenBy has, by the code of a finding, those during which nobody knows whether it still applies.
@@ -235,7 +235,9 @@ func (k *knownFinding) mayReturn(status api.Status, at time.Time) bool {
 	exists := len(services) > 0
 	unsettled := slices.ContainsFunc(services, func(s api.Service) bool { return k.unsettled(status, s) })
 	allRun := exists && !slices.ContainsFunc(services, func(s api.Service) bool { return s.State != api.ServiceRunning })
-	away := slices.ContainsFunc(k.Covers, func(x api.Finding) bool { return isAway(status, x.Device) })
+	away := slices.ContainsFunc(k.Covers, func(x api.Finding) bool {
+		return isAway(status, x.Device) || (!exists && hasLeftWithItsHolder(status, x))
+	})
 	switch {
 	case k.lasted && k.isHidden(status):
 		k.overAt = at.Add(reportsAfter)
@@ -251,6 +253,11 @@ func (k *knownFinding) mayReturn(status api.Status, at time.Time) bool {
 		k.overAt = later(k.overAt, at.Add(alarmAfter))
 	}
 	return at.Before(k.overAt)
+}
+
+// hasLeftWithItsHolder reports whether the only device that ran a program is absent. The status forgets a free plain lock.
+func hasLeftWithItsHolder(s api.Status, x api.Finding) bool {
+	return x.Cause == api.CauseNoOtherDevice && isAway(s, x.Subject)
 }
 
 // isAway takes the ID of a device, or its label, as the files of earlier releases have it.

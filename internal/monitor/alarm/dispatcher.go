@@ -84,6 +84,7 @@ func (d *dispatcher) observe(s api.Status, olderLeader bool, at time.Time) {
 			d.countChange()
 		}
 	}
+	d.own.Open = d.choice.open(true)
 	d.tidy()
 }
 
@@ -97,12 +98,8 @@ func (d *dispatcher) adopt(other ledger, cluster string, at time.Time) {
 	d.tidy()
 }
 
-// tidy drops the own alarms that need no message any more.
+// tidy drops the own messages that are not needed any more, and forgets a failure once nothing waits.
 func (d *dispatcher) tidy() {
-	// The leader ends an alarm that it has taken over. A late message of this device could contradict it.
-	d.choice.forgetOwn(d.shared.tells)
-	d.own.Waiting = slices.DeleteFunc(d.own.Waiting, func(m message) bool { return d.shared.tells(m.Finding) })
-	d.own.Open = d.choice.open(true)
 	if d.running == nil { // otherwise the program may still take the problem
 		d.own.dropUntold()
 	}
@@ -113,12 +110,14 @@ func (d *dispatcher) tidy() {
 	}
 }
 
-// waiting returns the messages that this device has to send.
+// waiting returns the messages that this device has to send now. An own "over" is held back while the cluster has an alarm for
+// the same problem.
 func (d *dispatcher) waiting() []message {
-	if !d.keepsLedger() {
-		return d.own.Waiting
+	all := slices.DeleteFunc(slices.Clone(d.own.Waiting), func(m message) bool { return m.Over && d.shared.tells(m.Finding) })
+	if d.keepsLedger() {
+		all = append(all, d.shared.Waiting...)
 	}
-	return slices.Concat(d.own.Waiting, d.shared.Waiting)
+	return all
 }
 
 // holds reports whether this device still has to send a message.

@@ -50,7 +50,7 @@ func (c *clerk) send(m message) {
 		c.finish(m, errors.New("exit status 1"), c.at)
 		return
 	}
-	c.taken = append(c.taken, signed(m)+" "+m.Subject)
+	c.taken = append(c.taken, signed(m)+" "+m.subject())
 	c.finish(m, nil, c.at)
 }
 
@@ -93,14 +93,26 @@ func refusesAll(message) bool { return false }
 
 var lowDisk = api.Finding{Code: "disk_low", Level: api.LevelLook, Cause: api.CauseDiskFull, Subject: "a"}
 
-func TestTheClusterTakesOverAnAlarmOfOneDevice(t *testing.T) {
-	c := newClerk("", refusesAll)
+func TestAnAlarmOfOneDeviceIsApartFromThatOfTheCluster(t *testing.T) {
+	c := newClerk("", acceptsAll)
 	c.see(lowDisk, failedQueue(1))
 	c.leader = "a"
+	c.accepts = isProblem
+	c.see()
 	c.see(lowDisk)
-	if len(c.shared.Open) != 1 || len(c.own.Open) != 0 {
-		t.Errorf("the ledgers are %+v and %+v", c.shared, c.own)
-	}
+	c.accepts = acceptsAll
+	c.see(lowDisk)
+	c.expect(t, "+disk_low a@a, +disk_low a")
+	c.see()
+	c.expect(t, "+disk_low a@a, +disk_low a, -disk_low a@a, -disk_low a")
+}
+
+func TestALeaderSharesWhatItHasRaisedAlone(t *testing.T) {
+	c := newClerk("", refusesAll)
+	c.see(lowDisk)
+	c.leader = "a"
+	c.see(lowDisk)
+	c.see()
 	c.accepts = acceptsAll
 	c.see()
 	c.expect(t, "+disk_low a, -disk_low a")
@@ -114,7 +126,7 @@ func TestAProblemFromBeforeTheStartMayHaveArrived(t *testing.T) {
 	c.see()
 	c.accepts = acceptsAll
 	c.see()
-	c.expect(t, "+disk_low a, -disk_low a")
+	c.expect(t, "+disk_low a@a, -disk_low a@a")
 }
 
 // A script matches an "over" to its problem by the code, the cause and the subject.
@@ -174,12 +186,12 @@ func TestAlarmsOfTheSixthReleaseGoOn(t *testing.T) {
 
 func TestFormatOfMemory(t *testing.T) {
 	const want = `{"format":2,"shared":{"version":{"cluster":"c","term":3,"changes":4},"waiting":[{"code":"x","level":"","text":"t","over":true}]},` +
-		`"own":{"open":[{"code":"x","level":"","text":"t","alone":true}]}}`
+		`"own":{"open":[{"code":"x","level":"","text":"t","alone":true,"sender":"a"}]}}`
 	x := api.Finding{Code: "x", Text: "t"}
 	file := memory{path: filepath.Join(t.TempDir(), "alarms.json")}
 	stored := file.store(ledgers{
 		Shared: ledger{Version: version{"c", 3, 4}, Waiting: []message{{Finding: x, Over: true}}},
-		Own:    ledger{Open: []announced{{Finding: x, Alone: true}}},
+		Own:    ledger{Open: []announced{{Finding: x, origin: origin{true, "a"}}}},
 	})
 	text, read := os.ReadFile(file.path)
 	loaded, err := file.load()

@@ -76,7 +76,7 @@ func (s *site) disturb() (event string) {
 		s.failed = [][]string{nil, {"door"}, {"temp"}, {"door", "temp"}}[s.random.IntN(4)]
 		return fmt.Sprint("failed queues: ", s.failed)
 	case 13, 14:
-		s.shop = []string{"", "no_standby", "service_failing"}[s.random.IntN(3)]
+		s.shop = []string{"", "no_standby", "service_failing", "stopped"}[s.random.IntN(4)]
 		return "shop: " + s.shop
 	}
 	return s.replaceCard(d)
@@ -179,9 +179,9 @@ func TestASwitchThatWasOffGivesNoMessage(t *testing.T) {
 	})
 }
 
-func TestALackOfStandbysIsNotOverWhileTheServiceFails(t *testing.T) {
+func TestALackOfStandbysIsOverOnlyWithAStandby(t *testing.T) {
 	atASite(t, func(s *site) {
-		for _, state := range []string{"no_standby", "service_failing", "no_standby", ""} {
+		for _, state := range []string{"no_standby", "service_failing", "no_standby", "stopped", "no_standby", ""} {
 			s.shop = state
 			s.pass(5 * time.Minute)
 		}

@@ -42,14 +42,23 @@ func (v version) newerThan(other version, cluster string) bool {
 // message says that a finding which needs a person has begun, or is over.
 type message struct {
 	api.Finding
-	Over  bool `json:"over,omitempty"`
-	Alone bool `json:"alone,omitempty"` // this device has raised the alarm without a leader
+	origin
+	Over bool `json:"over,omitempty"`
 	// stored is true for a message from before the agent's start, which the program may have taken.
 	stored bool
 }
 
 func (m message) is(other message) bool {
 	return m.Same(other.Finding) && m.Over == other.Over && m.Alone == other.Alone
+}
+
+// subject tells the alarm of a device without a leader from those of others for the same finding. Nothing orders their
+// messages, so the "over" of one must not end another.
+func (m message) subject() string {
+	if m.Sender == "" {
+		return m.Subject
+	}
+	return m.Subject + "@" + m.Sender
 }
 
 func (l ledger) clone() ledger {

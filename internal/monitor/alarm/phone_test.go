@@ -14,32 +14,43 @@ type problem struct{ code, subject string }
 
 // arrival is a message as the phone gets it.
 type arrival struct {
-	from, code, subject, text string
-	over                      bool
+	code, subject, text string
+	over                bool
 }
 
-func (a arrival) problem() problem {
-	switch a.code {
+// thread is a problem message with its repetitions and its "over". They have the same code and subject.
+type thread struct{ code, subject string }
+
+// sender is the device that has raised the alarm without a leader, or "".
+func (t thread) sender() string {
+	_, sender, _ := strings.Cut(t.subject, "@")
+	return sender
+}
+
+func (t thread) problem() problem {
+	subject, sender, _ := strings.Cut(t.subject, "@")
+	switch t.code {
 	case "no_quorum": // each device tells of its own
-		return problem{a.code, a.from}
+		return problem{t.code, sender}
 	case "no_standby", "service_failing": // there is one service
-		return problem{a.code, ""}
+		return problem{t.code, ""}
 	}
-	return problem{a.code, a.subject}
+	return problem{t.code, subject}
 }
 
-// record is what has really happened to a problem, and what the phone has heard of it.
+// heard is the state of a thread on the phone.
+type heard struct {
+	open   bool
+	closed int // how often an "over" has ended it
+	last   time.Time
+}
+
+// record is what has really happened to a problem.
 type record struct {
 	begun, ended int  // how often
 	lasts        bool // at present
 	visibleFor   time.Duration
 	owed         bool // it has been visible for so long that the phone must hear of it
-
-	open      bool
-	closed    int    // how often an "over" has ended it
-	unmatched int    // problem messages without an "over"
-	teller    string // of the last problem message
-	last      time.Time
 }
 
 // phone judges the messages that arrive. It knows the problems of the site, and nothing of the Notifier.
@@ -48,13 +59,14 @@ type phone struct {
 
 	mu       sync.Mutex
 	records  map[problem]*record
+	threads  map[thread]heard
 	upsets   []time.Time // a device has lost its power or its leader
 	arrivals []arrival
 	story    []string
 }
 
 func newPhone(t *testing.T) *phone {
-	p := &phone{t: t, records: map[problem]*record{}}
+	p := &phone{t: t, records: map[problem]*record{}, threads: map[thread]heard{}}
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(strings.Join(p.story, "\n"))
@@ -113,13 +125,22 @@ func (p *phone) noteProblems(visible map[problem]bool) {
 		if !seen {
 			r.visibleFor = 0
 		}
-		r.owed = r.owed || (r.visibleFor == 40*time.Second && !r.open)
+		r.owed = r.owed || (r.visibleFor == 40*time.Second && !p.hasOpen(x))
 	}
 }
 
-// mayRepeat reports whether the sender of a message may have been stopped before it could note its success.
-func (p *phone) mayRepeat(r *record) bool {
-	return slices.ContainsFunc(p.upsets, func(at time.Time) bool { return !at.Before(r.last.Add(-time.Second)) && at.Sub(r.last) <= slowProgram })
+func (p *phone) hasOpen(x problem) bool {
+	for t, h := range p.threads {
+		if h.open && t.problem() == x {
+			return true
+		}
+	}
+	return false
+}
+
+// mayRepeat reports whether the sender of the last message may have been stopped before it could note its success.
+func (p *phone) mayRepeat(h heard) bool {
+	return slices.ContainsFunc(p.upsets, func(at time.Time) bool { return !at.Before(h.last.Add(-time.Second)) && at.Sub(h.last) <= slowProgram })
 }
 
 func (p *phone) receive(a arrival) {
@@ -127,38 +148,34 @@ func (p *phone) receive(a arrival) {
 	defer p.mu.Unlock()
 	p.arrivals = append(p.arrivals, a)
 	p.tell("    %+v", a)
-	r := p.recordOf(a.problem())
-	defer func() { r.last = time.Now() }()
-	if !a.over {
-		p.judgeProblem(a, r)
-		return
+	t := thread{a.code, a.subject}
+	h := p.threads[t]
+	r := p.recordOf(t.problem())
+	if fault := p.faultOf(a, h, r); fault != "" {
+		p.t.Errorf("%s: %+v", fault, a)
 	}
-	switch {
-	case r.open && r.closed >= r.ended:
-		p.t.Errorf("the problem has not ended: %+v", a)
-	case r.open:
-		r.closed++
-	case r.unmatched == 0 && !p.mayRepeat(r):
-		p.t.Errorf("no problem has come before %+v", a)
+	if a.over && h.open {
+		h.closed++
 	}
-	r.open = false
-	r.unmatched = max(r.unmatched-1, 0)
+	h.open = !a.over
+	h.last = time.Now()
+	p.threads[t] = h
+	r.owed = r.owed && a.over
 }
 
-func (p *phone) judgeProblem(a arrival, r *record) {
-	// A device without a leader and the leader may both tell of that device.
-	toldTwice := a.code == "disk_low" && (a.from == a.subject || r.teller == a.subject)
-	recurred := r.begun > r.closed+1
+func (p *phone) faultOf(a arrival, h heard, r *record) string {
+	recurred := r.begun > h.closed+1 // a problem may overtake its last "over"
 	switch {
-	case !r.open && r.closed >= r.begun && !toldTwice:
-		p.t.Errorf("there is no cause for %+v", a)
-	case r.open && !toldTwice && !recurred && !p.mayRepeat(r):
-		p.t.Errorf("nothing has happened that could repeat %+v", a)
+	case a.over && h.open && h.closed >= r.ended:
+		return "the problem has not ended"
+	case a.over && !h.open && !p.mayRepeat(h):
+		return "no problem has come before"
+	case !a.over && !h.open && h.closed >= r.begun:
+		return "there is no cause"
+	case !a.over && h.open && !recurred && !p.mayRepeat(h):
+		return "nothing has happened that could repeat it"
 	}
-	r.open = true
-	r.owed = false
-	r.unmatched++
-	r.teller = a.from
+	return ""
 }
 
 // judgePresent compares the open problems with the present ones. isOff reports whether a device is without power, or has been removed.
@@ -166,15 +183,18 @@ func (p *phone) judgePresent(visible map[problem]bool, isOff func(id string) boo
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for x, r := range p.records {
-		// Nobody else knows what a device has said of itself while it had no leader.
-		isMute := r.teller == x.subject && isOff(r.teller)
+		if r.owed || (visible[x] && !p.hasOpen(x)) {
+			p.t.Errorf("the phone has not heard of %v", x)
+		}
+	}
+	for t, h := range p.threads {
+		x := t.problem()
+		// Nobody else knows what a device has said while it had no leader.
+		isMute := t.sender() != "" && isOff(t.sender())
 		// The disk of a missing member counts as it was last seen.
 		isUnseen := x.code == "disk_low" && visible[problem{"member_missing", x.subject}]
-		switch {
-		case r.owed || (visible[x] && !r.open):
-			p.t.Errorf("the phone has not heard of %v", x)
-		case r.open && !r.lasts && !isMute && !isUnseen:
-			p.t.Errorf("the phone has not heard that %v is over", x)
+		if h.open && !p.records[x].lasts && !isMute && !isUnseen {
+			p.t.Errorf("the phone has not heard that %v is over", t)
 		}
 	}
 	if len(p.arrivals) == 0 || !visible[problem{"service_failing", ""}] {

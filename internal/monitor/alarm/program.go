@@ -32,7 +32,7 @@ func runProgram(ctx context.Context, program string, m message, text string) (ou
 	err = executable.Start([]string{program, state, text}, func(path string, argv []string) error {
 		cmd = exec.CommandContext(ctx, path, argv[1:]...)
 		cmd.Env = append(os.Environ(), "EDGERAFT_CODE="+m.Code, "EDGERAFT_DEVICE="+m.Device, "EDGERAFT_SERVICE="+m.Service, "EDGERAFT_NEXT="+m.Next,
-			"EDGERAFT_SERVICES="+strings.Join(m.Hits(), " "), "EDGERAFT_CAUSE="+m.Cause, "EDGERAFT_SUBJECT="+m.Subject)
+			"EDGERAFT_SERVICES="+strings.Join(m.Hits(), " "), "EDGERAFT_CAUSE="+m.Cause, "EDGERAFT_SUBJECT="+m.subject())
 		cmd.Stdout = &out
 		cmd.Stderr = &out
 		// A child that outlived a killed script could deliver its message after later ones.

@@ -34,7 +34,7 @@ type site struct {
 	offline  bool          // no alarm program reaches the phone
 	slowest  time.Duration // the longest run of an alarm program
 	failed   []string      // the queues with a failed job
-	shop     string        // the code of the service's finding, or ""
+	shop     string        // the code of the service's finding, "stopped", or ""
 	newLeads bool
 }
 
@@ -81,7 +81,7 @@ func (s *site) powerOn(d *device) {
 		return
 	}
 	n := New("/bin/sh", d.file, s.callFrom(d), slog.New(slog.DiscardHandler))
-	n.run = s.programOf(d, rand.New(rand.NewPCG(s.random.Uint64(), 0)))
+	n.run = s.programOf(rand.New(rand.NewPCG(s.random.Uint64(), 0)))
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { _ = n.Run(ctx) })
@@ -125,7 +125,7 @@ func (s *site) callFrom(from *device) Call {
 }
 
 // programOf returns an alarm program that takes its time before and after the message arrives.
-func (s *site) programOf(d *device, random *rand.Rand) func(context.Context, string, message, string) (string, error) {
+func (s *site) programOf(random *rand.Rand) func(context.Context, string, message, string) (string, error) {
 	return func(ctx context.Context, _ string, m message, text string) (string, error) {
 		var slowest time.Duration
 		s.locked(func() { slowest = s.slowest })
@@ -138,7 +138,7 @@ func (s *site) programOf(d *device, random *rand.Rand) func(context.Context, str
 		if offline {
 			return "", errors.New("exit status 7")
 		}
-		s.phone.receive(arrival{from: d.id, over: m.Over, code: m.Code, subject: m.Subject, text: text})
+		s.phone.receive(arrival{over: m.Over, code: m.Code, subject: m.subject(), text: text})
 		sleep(ctx, half())
 		return "", ctx.Err()
 	}
@@ -207,12 +207,11 @@ func (s *site) problems() map[problem]bool {
 	for _, queue := range s.failed {
 		all[problem{"queue_failed", queue}] = led
 	}
-	if s.shop != "" {
-		all[problem{"no_standby", ""}] = led // a service that fails has none either
-		all[problem{s.shop, ""}] = led
+	if s.shop != "" { // in each of these states it has no standby
+		all[problem{"no_standby", ""}] = led && s.shop == "no_standby"
 	}
 	if s.shop == "service_failing" {
-		all[problem{"no_standby", ""}] = false
+		all[problem{s.shop, ""}] = led
 	}
 	return all
 }
@@ -262,6 +261,8 @@ func (s *site) factsOf(d, leader *device) health.Facts {
 		shop.Standbys = []api.Standby{{Ready: true}}
 	case "service_failing":
 		shop.State = api.ServiceFailing
+	case "stopped":
+		shop.State = api.ServiceStopped
 	}
 	f.Services = []service.Status{shop}
 	f.Status.Services = []api.Service{shop.Service}

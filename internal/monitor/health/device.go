@@ -274,16 +274,16 @@ func storageVolatile(f *Facts) []found {
 }
 
 func alarmFailed(f *Facts) []found {
-	const showLog = "journalctl -u edgeraft   (it has the program's output)"
 	if f.Device.AlarmError != "" {
 		return f.one("The alarm program of "+f.self()+" does not work.",
-			"on_alarm: "+f.Device.AlarmError+". The setting must be a path without arguments, and the program runs in the agent's sandbox.", showLog)
+			"on_alarm: "+f.Device.AlarmError+". The setting must be a path without arguments, and the program runs in the agent's sandbox.",
+			"sudo nano /etc/edgeraft/edgeraft.toml   (then restart the agent)")
 	}
 	if f.Device.AlarmRefusal == "" {
 		return nil
 	}
 	return []found{{
-		device: f.self(), cause: api.CauseAlarmWaits, next: showLog,
+		device: f.self(), cause: api.CauseAlarmWaits, next: "journalctl -u edgeraft   (it has the program's output)",
 		text:   "The alarm program of " + f.self() + " fails, so a message waits.",
 		detail: "on_alarm: " + f.Device.AlarmRefusal + ". The message is repeated until the program exits with 0.",
 	}}

@@ -85,6 +85,9 @@ func causeOf(effect api.Finding, all []api.Finding) int {
 // lead places the finding of which the answer tells. Each part of it stands either above the tables or below them.
 func (l *Layout) lead(x api.Finding, hasTables bool) {
 	l.Advice = api.Finding{Detail: x.Detail, Next: x.Next, Service: x.Service, Services: x.Services}
+	if lacksQuorum(x) { // the verdict says it
+		l.Advice.Detail = strings.TrimSuffix(x.Detail, " "+nothingHere)
+	}
 	answerHasDetail := x.Level == api.LevelWait && !lacksQuorum(x)
 	staysOnTop := !hasTables || utf8.RuneCountInString(x.Detail) <= maxOnTop
 	if answerHasDetail || !staysOnTop {

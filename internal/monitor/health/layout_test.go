@@ -34,3 +34,10 @@ func TestALongDetailOfAWaitStandsOnlyBelowTheTables(t *testing.T) {
 		t.Errorf("%+v", l)
 	}
 }
+
+func TestTheVerdictIsNotRepeatedInTheAdvice(t *testing.T) {
+	l := Arrange(api.Status{Findings: []api.Finding{{Code: "no_quorum", Level: api.LevelDown, Detail: "Start them. " + nothingHere}}})
+	if l.Advice.Detail != "Start them." {
+		t.Errorf("%+v", l)
+	}
+}

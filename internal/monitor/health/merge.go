@@ -43,6 +43,7 @@ func (x found) identity(code string, members []api.Member) reason.Reason {
 	for _, label := range x.obstructed {
 		obstructed = append(obstructed, IDOf(members, label))
 	}
+	slices.Sort(obstructed)
 	var parts []string
 	switch x.extent {
 	case onePlace:
