@@ -1,6 +1,7 @@
 package alarm
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"strings"
@@ -178,19 +179,19 @@ func (d *dispatcher) remove(m message) {
 	d.countChange()
 }
 
-// text returns the words of a message. An "over" names a worse problem that lasts, so that it is not taken for an all-clear.
+// text returns the words of a message. An "over" names the gravest problem that lasts, so that it is not taken for an all-clear.
 func (d *dispatcher) text(m message) string {
 	if !m.Over {
 		return strings.TrimSpace(m.Text + " " + m.Detail)
 	}
-	worst := m.Finding
-	for _, open := range slices.Concat(d.shared.Open, d.own.Open) {
-		if gravityOf(open.Finding) > gravityOf(worst) {
-			worst = open.Finding
-		}
-	}
-	if worst.Same(m.Finding) {
+	lasting := slices.DeleteFunc(slices.Concat(d.shared.Open, d.own.Open), func(open announced) bool {
+		// A follower that has just found its leader again may have an old ledger, so it names only what is worse.
+		mayBeOld := !open.Alone && !d.keepsLedger()
+		return open.Same(m.Finding) || (mayBeOld && gravityOf(open.Finding) <= gravityOf(m.Finding))
+	})
+	if len(lasting) == 0 {
 		return m.Text
 	}
-	return m.Text + " Not over: " + worst.Text
+	gravest := slices.MaxFunc(lasting, func(a, b announced) int { return cmp.Compare(gravityOf(a.Finding), gravityOf(b.Finding)) })
+	return m.Text + " Not over: " + gravest.Text
 }

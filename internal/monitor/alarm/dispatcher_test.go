@@ -211,3 +211,32 @@ func TestNoFileWithoutAnAlarm(t *testing.T) {
 		}
 	})
 }
+
+func TestAnOverNamesWhatLasts(t *testing.T) {
+	open := func(code, level string) announced {
+		return announced{Finding: api.Finding{Code: code, Level: level, Text: code + "."}}
+	}
+	missing := open("member_missing", api.LevelLook)
+	alone := open("no_standby", api.LevelLook)
+	failing := open("service_failing", api.LevelLook)
+	for _, c := range []struct {
+		leader string
+		lasts  []announced
+		want   string
+	}{
+		{"a", nil, "member_missing."},
+		{"a", []announced{missing}, "member_missing."},
+		{"a", []announced{alone}, "member_missing. Not over: no_standby."},
+		{"a", []announced{alone, failing}, "member_missing. Not over: service_failing."},
+		{"a", []announced{failing, open("majority_full", api.LevelDown)}, "member_missing. Not over: majority_full."},
+		{"b", []announced{alone}, "member_missing."},
+		{"b", []announced{alone, failing}, "member_missing. Not over: service_failing."},
+	} {
+		d := newClerk(c.leader, acceptsAll)
+		d.see()
+		d.shared.Open = c.lasts
+		if got := d.text(missing.over()); got != c.want {
+			t.Errorf("%q, want %q", got, c.want)
+		}
+	}
+}
