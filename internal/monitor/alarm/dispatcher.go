@@ -121,9 +121,9 @@ func (d *dispatcher) waiting() []message {
 	return all
 }
 
-// holds reports whether this device still has to send a message.
+// holds reports whether a message for which the program runs is still this device's to send. An own one always is.
 func (d *dispatcher) holds(m message) bool {
-	return slices.ContainsFunc(d.waiting(), m.is)
+	return m.Alone || slices.ContainsFunc(d.waiting(), m.is)
 }
 
 // next returns the oldest message, which is due at retryAt. A refused "over" does not hold back a problem, because a script

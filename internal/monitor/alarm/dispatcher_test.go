@@ -107,6 +107,18 @@ func TestAnAlarmOfOneDeviceIsApartFromThatOfTheCluster(t *testing.T) {
 	c.expect(t, "+disk_low a@a, +disk_low a, -disk_low a@a, -disk_low a")
 }
 
+func TestAnOverUnderWayIsNotRepeatedForANewLedger(t *testing.T) {
+	c := newClerk("b", acceptsAll)
+	over := announced{Finding: lowDisk, origin: origin{true, "a"}}.over()
+	c.own.Waiting = []message{over}
+	c.begin(over)
+	c.adopt(ledger{Version: version{"home", 1, 1}, Open: []announced{{Finding: lowDisk}}}, "home", c.at)
+	c.finish(over, nil, c.at)
+	if len(c.own.Waiting) != 0 {
+		t.Errorf("%+v", c.own.Waiting)
+	}
+}
+
 func TestALeaderSharesWhatItHasRaisedAlone(t *testing.T) {
 	c := newClerk("", refusesAll)
 	c.see(lowDisk)
