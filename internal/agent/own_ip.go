@@ -13,7 +13,7 @@ import (
 // ownIPFor is how long the result of a look at the interfaces is used, because an idle agent collects its status all the time.
 const ownIPFor = 30 * time.Second
 
-// ownIP is the address under which people find this device. The one that a peer sees is often another, as of IPv6.
+// ownIP is the address under which people find this device. A peer often sees another one, such as its IPv6 address.
 type ownIP struct {
 	mu     sync.Mutex
 	text   string

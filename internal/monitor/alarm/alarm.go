@@ -126,7 +126,8 @@ func (n *Notifier) send(ctx context.Context, m message) {
 		return
 	}
 	output, err := n.run(ctx, n.program, m, text)
-	if failed := err != nil && ctx.Err() == nil; failed && !repeats {
+	failed := err != nil && ctx.Err() == nil // an interruption is no failure
+	if failed && !repeats {
 		n.log.Error("the program of on_alarm failed, and is run again until it succeeds", "program", n.program, "error", err, "output", output)
 	}
 	n.change(func(d *dispatcher) { d.finish(m, err, time.Now()) })

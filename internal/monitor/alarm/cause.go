@@ -107,7 +107,8 @@ func (a assignment) take(k *knownFinding, related func(before, x api.Finding) bo
 		}
 		available := shares || !a.taken[i]
 		wasAnnounced := k.lasted && k.Same(x)
-		if available && (wasAnnounced || slices.ContainsFunc(k.Covers, func(before api.Finding) bool { return related(before, x) })) {
+		belongs := wasAnnounced || slices.ContainsFunc(k.Covers, func(before api.Finding) bool { return related(before, x) })
+		if available && belongs {
 			a.taken[i] = true
 			all = append(all, x)
 		}

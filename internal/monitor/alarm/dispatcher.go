@@ -68,8 +68,9 @@ func (d *dispatcher) observe(s api.Status, olderLeader bool, at time.Time) {
 	d.status = s
 	keeps := d.keepsLedger()
 	mirrors := olderLeader && len(d.shared.Waiting) == 0
+	records := keeps || mirrors
 	var sharedRoom room
-	if keeps || mirrors {
+	if records {
 		sharedRoom = d.shared.room()
 	}
 	for _, m := range d.choice.update(s, at, sharedRoom, d.own.room()) {
@@ -79,7 +80,7 @@ func (d *dispatcher) observe(s api.Status, olderLeader bool, at time.Time) {
 			d.shared.Waiting = append(d.shared.Waiting, m)
 		}
 	}
-	if open := d.choice.open(false); (keeps || mirrors) && !reflect.DeepEqual(open, d.shared.Open) {
+	if open := d.choice.open(false); records && !reflect.DeepEqual(open, d.shared.Open) {
 		d.shared.Open = open
 		if keeps {
 			d.countChange()

@@ -49,7 +49,9 @@ func (m *memory) load() (ledgers, error) {
 	}
 	m.stored = text
 	var file memoryFile
-	if err := json.Unmarshal(text, &file); err != nil || file.Format < 1 || file.Format > memoryFormat {
+	err = json.Unmarshal(text, &file)
+	isKnown := file.Format == 1 || file.Format == memoryFormat
+	if err != nil || !isKnown {
 		return ledgers{}, fmt.Errorf("%s is damaged, or belongs to a later release", m.path)
 	}
 	for _, x := range file.Announced {
