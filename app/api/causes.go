@@ -22,6 +22,8 @@ const (
 // The causes for which a service does not run, or a standby is not ready.
 const (
 	CauseAwaitsPerson     = "awaits_person" // a person has stopped it, and is to start it
+	CausePartFails        = "part_fails"    // it stays on its holder, because other parts work
+	CauseReserved         = "reserved"      // for a device that has shut down while the service waited for a person
 	CauseSlowStop         = "slow_stop"     // the subject is the unit
 	CauseNoneReady        = "none_ready"
 	CauseNoOtherDevice    = "no_other_device" // that is known to have the service
@@ -72,6 +74,7 @@ const (
 	CauseDependent      = "dependent" // the subject is a unit that has stayed behind
 	CauseJobUngated     = "job_ungated"
 	CauseStopUnheard    = "stop_unheard"
+	CauseNeverHealthy   = "never_healthy" // the subject is a container that runs on
 )
 
 // The causes for which a cluster does not admit a device.

@@ -43,6 +43,12 @@ type ServiceSpec struct {
 	// Unfinished is true while a migration by these images has not ended well.
 	Unfinished bool `json:"unfinished,omitempty"`
 
+	// ReturnsTo has the IDs of the devices that the service has left at their shutdown. It returns to the first one
+	// that is ready.
+	ReturnsTo []string `json:"returns_to,omitempty"`
+	// ReservedFor is the ID of a device that has shut down while the service waited for a person. No other one starts it.
+	ReservedFor string `json:"reserved_for,omitempty"`
+
 	// Version is the index of the last change. PUT needs the present one, or 0 for a new service.
 	Version uint64 `json:"version,omitempty"`
 }

@@ -172,6 +172,10 @@ var locksMoveCommand = command{
 				return err
 			}
 			to.Name = health.Label(status.Members, to.ID)
+			s, _ := service.Find(status.Services, inv.args[0])
+			if err := inv.cluster(agent).Place(ctx, s, to.ID); err != nil {
+				return err
+			}
 			l, err := agent.MoveLock(ctx, inv.args[0], to.ID)
 			switch name := format.Printable(to.Name); client.Code(err) {
 			case api.CodeNoWaiter:

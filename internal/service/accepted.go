@@ -102,6 +102,8 @@ func (a Accepted) Encode() ([]byte, error) {
 	a.Spec.Restarts = 0
 	a.Spec.Images = nil
 	a.Spec.Unfinished = false
+	a.Spec.ReturnsTo = nil
+	a.Spec.ReservedFor = ""
 	a.Spec.Version = 0
 	text, err := json.MarshalIndent(a, "", "\t")
 	return append(text, '\n'), err

@@ -48,6 +48,8 @@ type Inspection struct {
 	Parts []profile.Part
 	// Faults has the reasons for which `service add` would refuse the resource. It runs all the same.
 	Faults profile.Differences
+	// Unplugged has an error for each part that lacks one of its device files.
+	Unplugged []error
 	// Unfreezable is the reason why a freeze would not fence the resource, or nil.
 	Unfreezable error
 }

@@ -70,6 +70,12 @@ func serviceFailing(_ *Facts, s service.Status) []found {
 		next = "sudo edgeraft service logs " + s.Name
 	}
 	x := found{device: s.DeviceName, text: s.Name + " is failing.", detail: "Its last error: " + s.Detail, next: next}
+	if s.Cause == api.CausePartFails {
+		x.detail = "Its other parts keep running, so it does not move by itself. " + x.detail
+		if service.HasStandby(s.Service) && !s.Pinned {
+			x.next = "sudo edgeraft service move " + s.Name + "   (if the cause lies in " + s.DeviceName + "; see first: " + next + ")"
+		}
+	}
 	if w, lacks := service.NoAddress(s.Service, s.DeviceName); lacks {
 		x.detail = "The cause may be that " + w.Text + ". " + x.detail
 	}

@@ -52,6 +52,7 @@ var kindsOfCauses = map[string]warningKind{
 	api.CauseChangeUnused:  {title: "A change of SERVICE on DEVICE is not in use."},
 	api.CauseUnfencedKey:   {title: "A part of SERVICE may go on running after a failover.", extent: wholeService},
 	api.CausePullFailed:    {title: "DEVICE cannot pull the images of SERVICE."},
+	api.CauseNeverHealthy:  {title: "A container of SERVICE is unhealthy on DEVICE."},
 	api.CauseUnfreezable:   {title: "DEVICE cannot freeze SERVICE."},
 	api.WarningUnprotected: {title: "SERVICE runs unprotected on DEVICE."},
 	api.WarningNoAddress:   {title: "The virtual IP is missing for SERVICE.", extent: wholeCluster}, // a new router takes all of them

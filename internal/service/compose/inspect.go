@@ -35,12 +35,15 @@ func (p *Project) Inspect(ctx context.Context, files *conffile.Reader, kept map[
 		}
 		part.Lacks = append(part.Lacks, lacks...)
 		found.Parts = append(found.Parts, part)
+		if err := service.Missing(p.devices(name)); err != nil {
+			found.Unplugged = append(found.Unplugged, err)
+		}
 	}
 	all, err := composeContainers(ctx)
 	found.Faults = slices.Concat(p.outsiders(all), p.withoutImages(ctx, all))
 	_, noImage := p.sideImages(ctx)
 	noObject := p.addObjects(ctx, found.Parts)
-	return found, cmp.Or(err, noImage, noObject, service.Missing(p.devices()))
+	return found, cmp.Or(err, noImage, noObject)
 }
 
 func (p *Project) findDockerRoot(ctx context.Context) error {
@@ -70,8 +73,8 @@ func (p *Project) outsiders(all []container) (found profile.Differences) {
 	return found
 }
 
-func (p *Project) devices() (paths []string) {
-	for _, name := range p.Parts() {
+func (p *Project) devices(parts ...string) (paths []string) {
+	for _, name := range parts {
 		for _, d := range p.config.Services[name].Devices {
 			if filepath.IsAbs(string(d)) {
 				paths = append(paths, string(d))
@@ -101,7 +104,7 @@ func (p *Project) Survey(ctx context.Context) (service.Survey, error) {
 	if err != nil {
 		return service.Survey{}, err
 	}
-	survey := service.Survey{Active: slices.ContainsFunc(all, container.alive), Devices: p.devices(), Traces: p.traces(ctx, all, info.DockerRootDir)}
+	survey := service.Survey{Active: slices.ContainsFunc(all, container.alive), Devices: p.devices(p.Parts()...), Traces: p.traces(ctx, all, info.DockerRootDir)}
 	for i, name := range p.Parts() {
 		if survey.Traces[i].Added, err = p.addedFiles(ctx, name, all); err != nil {
 			return service.Survey{}, err

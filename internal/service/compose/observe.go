@@ -156,7 +156,7 @@ func (s observation) health() (reconcile.State, string) {
 	case s.stopping(): // it may fail its checks while it saves
 		return reconcile.Changing, "is stopping"
 	case s.stranded:
-		return reconcile.Unhealthy, "has lost its network"
+		return reconcile.Stranded, "has lost its network"
 	case s.details.State.Health.Status == "unhealthy":
 		return reconcile.Unhealthy, "is unhealthy"
 	case s.details.State.Health.Status == "starting":

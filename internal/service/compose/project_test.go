@@ -38,7 +38,7 @@ func TestAcceptedConfiguration(t *testing.T) {
 			t.Errorf("%s occurs %d times, want %d", part, got, want)
 		}
 	}
-	if got := p.devices(); !slices.Equal(got, []string{"/dev/ttyUSB0", "/dev/ttyACM0"}) {
+	if got := p.devices(p.Parts()...); !slices.Equal(got, []string{"/dev/ttyUSB0", "/dev/ttyACM0"}) {
 		t.Error(got)
 	}
 }

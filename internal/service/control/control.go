@@ -138,6 +138,14 @@ func (c Cluster) Update(ctx context.Context, name string, change func(*service.S
 	}
 }
 
+// amend is Update for a change that most definitions do not need.
+func (c Cluster) amend(ctx context.Context, s api.Service, change func(*service.Spec) (changed bool)) error {
+	if s.Spec == nil || !change(new(*s.Spec)) {
+		return nil
+	}
+	return c.Update(ctx, s.Name, func(spec *service.Spec) { change(spec) })
+}
+
 func unsupervised(name string) error {
 	return fmt.Errorf("%s runs under a plain lock, which has no supervisor; for a systemd unit, type on each device: sudo edgeraft service add %[1]s", name)
 }
@@ -193,8 +201,7 @@ func (c Cluster) StartOlder(ctx context.Context, s api.Service) error {
 	}
 	err = c.Update(ctx, s.Name, func(spec *service.Spec) {
 		spec.Images = service.WithoutVersions(spec.Images)
-		spec.Stopped = false
-		spec.Restarts++
+		service.OrderStart(spec)
 	})
 	if err != nil {
 		return err
@@ -209,10 +216,7 @@ func (c Cluster) StartOlder(ctx context.Context, s api.Service) error {
 
 // Restart restarts a service on its device. All devices forget its earlier failures.
 func (c Cluster) Restart(ctx context.Context, s api.Service) error {
-	err := c.Update(ctx, s.Name, func(spec *service.Spec) {
-		spec.Stopped = false
-		spec.Restarts++
-	})
+	err := c.Update(ctx, s.Name, service.OrderStart)
 	if err != nil {
 		return err
 	}

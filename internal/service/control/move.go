@@ -25,7 +25,7 @@ func (c Cluster) Move(ctx context.Context, s api.Service, to api.Member) (api.Se
 		return s, fmt.Errorf("%s runs on no device, so there is nothing to move; see: edgeraft service status %[1]s", s.Name)
 	case s.Device == to.ID:
 		c.Say("%s runs on %s already.", s.Name, s.DeviceName)
-		return s, nil
+		return s, c.Place(ctx, s, to.ID)
 	}
 	var target api.Standby
 	from, err := c.Await(ctx, s.Name, func(s api.Service) (_ bool, err error) {
@@ -33,6 +33,9 @@ func (c Cluster) Move(ctx context.Context, s api.Service, to api.Member) (api.Se
 		return err == nil, err
 	})
 	if err != nil {
+		return s, err
+	}
+	if err := c.Place(ctx, from, target.Device); err != nil {
 		return s, err
 	}
 	began := time.Now()
@@ -56,6 +59,11 @@ func (c Cluster) Move(ctx context.Context, s api.Service, to api.Member) (api.Se
 		c.Say("  Note: it may not run as before, because on %s %s.", target.DeviceName, target.Differs)
 	}
 	return s, nil
+}
+
+// Place keeps the service from returning to a device other than the one that a person has chosen.
+func (c Cluster) Place(ctx context.Context, s api.Service, device string) error {
+	return c.amend(ctx, s, func(spec *service.Spec) bool { return service.Place(spec, device) })
 }
 
 // calledOff returns an error if the holder goes on, because its successor has fallen behind.
@@ -166,6 +174,9 @@ func (c Cluster) Drain(ctx context.Context, device api.Member, force bool) error
 		return err
 	}
 	var errs []error
+	for _, s := range status.Services {
+		errs = append(errs, c.amend(ctx, s, func(spec *service.Spec) bool { return service.Shun(spec, device.ID) }))
+	}
 	for _, s := range here {
 		errs = append(errs, c.leave(ctx, s))
 	}

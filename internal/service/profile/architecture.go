@@ -27,7 +27,7 @@ func (h Holder) Crossings(standby Profile) (all []Crossing) {
 func (h Holder) CompareArchitectures(standby Profile, proven []Crossing) (found Differences) {
 	for _, c := range h.Crossings(standby) {
 		if !slices.Contains(proven, c) {
-			found.add(Unequal, SubjectArchitecture, "its architecture is %s, and it may not read the data that %s writes as %s; `service test` finds out", c.To, h.Name, c.From)
+			found.addProgram(SubjectArchitecture, "its architecture is %s, and it may not read the data that %s writes as %s; `service test` finds out", c.To, h.Name, c.From)
 		}
 	}
 	return found

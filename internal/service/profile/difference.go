@@ -26,6 +26,8 @@ type Difference struct {
 	Text    string
 	// Change says that the standby has a newer or a further setting.
 	Change bool
+	// Program says that it lies in the program or its architecture, which may not read the holder's data.
+	Program bool
 }
 
 // Differences has the results of a comparison.
@@ -37,6 +39,10 @@ func (all *Differences) add(weight Weight, subject, format string, args ...any) 
 
 func (all *Differences) addChange(subject, format string, args ...any) {
 	all.addOnce(Difference{Weight: Unequal, Subject: subject, Text: fmt.Sprintf(format, args...), Change: true})
+}
+
+func (all *Differences) addProgram(subject, format string, args ...any) {
+	all.addOnce(Difference{Weight: Unequal, Subject: subject, Text: fmt.Sprintf(format, args...), Program: true})
 }
 
 func (all *Differences) addOnce(d Difference) {

@@ -67,11 +67,11 @@ func (c *comparison) programs(kind Kind, ours, theirs Program) {
 	const text = "it has %s %s (%s) than %s (%s)"
 	switch {
 	case kind != Container && olderPackage(ours, theirs):
-		c.found.add(Unequal, ours.Name, text, "an older", ours.Name, ours.Version, c.holder, theirs.Version)
+		c.found.addProgram(ours.Name, text, "an older", ours.Name, ours.Version, c.holder, theirs.Version)
 	case kind == Container && ours.Precedes(theirs):
-		c.found.add(Unequal, ours.Name, text, "an older", ours.Name, ours.Against(theirs), c.holder, theirs.Against(ours))
+		c.found.addProgram(ours.Name, text, "an older", ours.Name, ours.Against(theirs), c.holder, theirs.Against(ours))
 	case kind == Container && ours.Lags(theirs):
-		c.found.add(Unequal, ours.Name, text, "another", ours.Name, ours.Against(theirs), c.holder, theirs.Against(ours))
+		c.found.addProgram(ours.Name, text, "another", ours.Name, ours.Against(theirs), c.holder, theirs.Against(ours))
 	}
 }
 

@@ -25,6 +25,7 @@ func (d *decision) noteCommand(c Command, p *part) {
 	// edgeraft may have started it behind the command's back.
 	justStarted := before.Launched && p.note.Own
 	crossed := justStarted || p.note.Launched
+	newlyAsked := p.note.Asked && !before.Asked
 	switch {
 	case c.Wish == WishStart && runs:
 		p.note.StopHeard = false
@@ -41,6 +42,7 @@ func (d *decision) noteCommand(c Command, p *part) {
 		if pending && d.barsStart(c, p) {
 			d.ask(p)
 		}
+	case c.Repeated && newlyAsked: // that start has come after the beginning of this command
 	case runs && !crossed:
 		p.note.StopHeard = p.State == Unknown
 	case c.Wish == WishRemove:

@@ -96,7 +96,7 @@ func (d *decision) noteResults() {
 	}
 }
 
-// noteTurn lets nothing count that a person does on a standby.
+// noteTurn lets nothing count that a person does on a standby, apart from a start on one to which the service returns.
 func (d *decision) noteTurn() {
 	if d.Successor > d.m.Turn {
 		d.m.Turn = 0
@@ -107,21 +107,44 @@ func (d *decision) noteTurn() {
 	if d.m.Turn != 0 {
 		return
 	}
-	d.m.Occasion = Arrival
 	d.m.Waking = false
 	d.m.Floors = d.m.Agreed
 	if d.Cluster != nil {
 		d.m.Unfinished = d.Cluster.Unfinished
 	}
+	returns := d.Cluster == nil || d.Cluster.Returns
 	for _, p := range d.parts {
-		p.note = Note{Container: p.note.Container, LastStart: LastStart{Start: p.note.Start, Explained: true, Early: p.note.Early}}
+		var lasting Note
+		if returns {
+			lasting = d.m.Notes[p.Key].untilReturn(p.note)
+		}
+		lasting.Container = p.note.Container
+		lasting.LastStart = LastStart{Start: p.note.Start, Explained: true, Early: p.note.Early}
+		p.note = lasting
 	}
+	// The other holder may have upgraded the data, for which the images that have last run here are too old.
+	upgraded := d.m.Unfinished || d.some(func(p *part) bool { return d.belowFloor(p.note.Image) != nil })
+	if !returns || upgraded {
+		d.m.Occasion = Arrival
+	}
+}
+
+// untilReturn keeps what a plain device keeps through a reboot: the image of a part, the work of a job, and a stop that
+// nothing has ended.
+func (n Note) untilReturn(now Note) Note {
+	lasting := Note{Image: n.Image, Accepted: n.Accepted, Done: n.Done, Passed: n.Passed, LeftOut: n.LeftOut}
+	stopped := n.Hold == WasStopped || n.Hold == NotMade
+	if stopped && now.Hold != "" {
+		lasting.Hold = n.Hold
+	}
+	return lasting
 }
 
 // pause lets frozen time prove no start, and an outage excuse no missing record.
 func (d *decision) pause() {
 	d.m.run.paused = d.Now
 	d.m.run.unpublished = nil
+	d.m.run.failedChecks = 0
 	for _, p := range d.parts {
 		if h := &p.note.history; d.Now-h.upSince < steadyRun {
 			h.upSince = 0

@@ -1,9 +1,10 @@
 // Package reconcile decides which parts of a service run on this device, and with which images, by these rules:
 //
 //  1. A person's last command for a part stands, whichever client has sent it, through outages, boots and new
-//     supervisors. A command that has failed is none.
+//     supervisors, and when the service returns after a reboot. A command that has failed is none.
 //  2. A person's command moves no Compose project, and no service with --on-stop wait. A part that fails at a person's
-//     start stays here for that person. A part that keeps failing by itself is handed over.
+//     start stays here for that person. No part that works is stopped because another one fails: the service is only
+//     handed over when none of its parts works, or when its --check fails.
 //  3. A part starts when the parts that it needs are ready. A stopped part holds its dependents back, unless a person
 //     starts those. A failed migration waits for a person, and the parts that do not need it run.
 //  4. Each part has a floor: the image that has last run for it. A job also raises the floor of the parts that share

@@ -18,11 +18,12 @@ type Facts struct {
 	// Barred is the reason why no run here could continue containers that a person starts now, or nil.
 	Barred error
 
-	Cluster *Cluster // nil before its first answer
-	Added   string   // changes with each `service add` that restarts the supervisor
-	Waits   bool     // --on-stop wait
-	HasData bool     // without folders, no image is too old
-	Meant   []string // --accept
+	Cluster  *Cluster // nil before its first answer
+	Added    string   // changes with each `service add` that restarts the supervisor
+	Waits    bool     // --on-stop wait
+	HasCheck bool     // --check
+	HasData  bool     // without folders, no image is too old
+	Meant    []string // --accept
 
 	Parts    []Part    // the units in their order, and then the containers
 	OneOffs  []OneOff  // that run, or that dockerd remembers
@@ -39,8 +40,8 @@ type Facts struct {
 	// Settled says that no copy of the data from before Memory.RolledBack can take over.
 	Settled          bool
 	HasProcess       bool // in the fence
-	CanMove          bool // a standby would take over; it only matters while Memory.Retried
 	PackagesChanging bool
+	Healthy          bool // package lease reports that all parts serve, and that --check passes
 }
 
 // Role is what package lease allows.
@@ -59,6 +60,8 @@ const (
 type Cluster struct {
 	Order  uint64 // counts the commands of edgeraft that ask for a start
 	Halted bool   // by `edgeraft service stop`
+	// Returns says that the service has left this device at a shutdown, and is to come back.
+	Returns bool
 	Record
 }
 
@@ -110,12 +113,15 @@ const (
 	Changing                 // it starts, or has not passed its health check yet, or ends
 	Stopping                 // systemd carries out a stop that will leave it Stopped
 	Unhealthy                // it fails its own health check
+	Stranded                 // it runs in the network of a container that is gone
 	Up                       // and healthy, if it has a check
 	Idle                     // a unit that is active, and needs no process
 )
 
 // Active reports whether a part in this state runs, or is busy with its start or its end.
 func (s State) Active() bool { return s >= Changing }
+
+func (s State) hung() bool { return s == Unhealthy || s == Stranded }
 
 // Exit tells how a Part has Ended.
 type Exit uint8

@@ -91,17 +91,22 @@ func (d *decision) delays(p *part, until Milestone) bool {
 		return d.predecessor(p) != nil
 	case !d.comes(p):
 		return false
+	case until == Completed:
+		return true
 	case until == Started:
 		return !p.note.history.begun || d.busyWith(p)
 	}
-	return until == Completed || p.State != Up
+	return p.State != Up && !d.neverHealthy(p)
 }
 
-// predecessor returns a part for which the start of p waits, or nil.
+// predecessor returns a part for which the start of p waits, or nil. A plain device boots without waiting for a part that
+// keeps failing. But a migration must not fail for that part, and nothing may start before its migration.
 func (d *decision) predecessor(p *part) *part {
 	for _, need := range p.Needs {
+		migration := pendingJob(p) || need.Until == Completed
 		for _, other := range d.named(need.Name) {
-			if d.delays(other, need.Until) {
+			passesBy := keepsFailing(other) && !migration
+			if !passesBy && d.delays(other, need.Until) {
 				return other
 			}
 		}

@@ -28,8 +28,9 @@ type Plan struct {
 	Resting  bool // a person has stopped so much that a run needs no data
 	Changing bool // a part starts or may do so at any moment, so a freeze would block systemd
 
-	Fallen []Part // that have just ended by themselves
-	Log    []string
+	Unhealthy []string // the keys of the parts that run on, although they have never passed their own health check
+	Fallen    []Part   // that have just ended by themselves
+	Log       []string
 }
 
 // Action is one step of a Plan.
@@ -55,6 +56,7 @@ const (
 	Stop                 // a part whose start has crossed a person's stop
 	Publish              // write a Record into the definition
 	Wake                 // end Cluster.Halted, without a new Order
+	Check                // run --check once
 	Confine              // stop the containers, adopt the files of Loose ones, and replace those by ones in the slice
 	Complete             // make the containers that are missing
 	Renew                // bring all containers up to the accepted files and their tags
@@ -79,6 +81,7 @@ type Status struct {
 	Standing     Standing
 	Detail       string
 	AwaitsPerson bool
+	Partial      bool // a part is broken, and the service stays here for the others
 	Patient      bool // a person is behind a start, so the first health check may take any time
 }
 

@@ -20,7 +20,7 @@ const (
 	steadyRun = 10 * time.Second
 	// A part that has run for soundRun has no earlier failures.
 	soundRun = 10 * time.Minute
-	// The whole service restarts when a part ends after restartsAlone restarts, and minLoop after its first end.
+	// A part is in a crash loop when it ends after restartsAlone restarts, and minLoop after its first end.
 	restartsAlone = 3
 	minLoop       = 10 * time.Second
 	// A part that has ended again and again has recovered after twice its last run, and after minRecovery.
@@ -28,17 +28,17 @@ const (
 
 	// startGrace is the time that a slow start gets.
 	startGrace = 2 * time.Minute
-	// migrationTime is the time after a person's start in which the crash loop of one part ends no other.
-	migrationTime = time.Hour
 )
 
 // runHistory has the times of one run. Each is 0 before it has come.
 type runHistory struct {
 	began       time.Duration
 	paused      time.Duration // last; health checks fail in a pause
-	attended    time.Duration // a part has last waited for a person, or a loose one has had its first start
 	unpublished error         // of its last Publish
 	failed      bool          // so that the next run is Retried
+
+	nextCheck    time.Duration
+	failedChecks int // in a row
 }
 
 // history is that of one part in one run, since a person's last command for it.
@@ -46,7 +46,7 @@ type history struct {
 	begun     bool
 	byHand    bool
 	restarted bool
-	wasUp     bool
+	checked   bool          // --check has passed since its last start
 	idle      bool          // when it was last up
 	since     time.Duration // its last start, or its stop
 	upSince   time.Duration // 0 if it has not been up since its last start
@@ -72,6 +72,7 @@ type refusal struct {
 
 func (h *history) begin(now time.Duration) {
 	h.begun = true
+	h.checked = false
 	h.since = now
 	h.upSince = 0
 	h.due = 0
@@ -84,16 +85,6 @@ func (h *history) launch(verb Verb) {
 	h.refusal = refusal{}
 }
 
-func (d *decision) noteAttention(p *part) {
-	h := p.note.history
-	firstStart := !h.restarted && h.since == d.Now
-	mayMigrate := p.Loose && firstStart
-	if mayMigrate || d.awaitsPerson(p) {
-		d.m.run.attended = d.Now
-	}
-	d.plan.Status.Patient = d.plan.Status.Patient || d.patient(p)
-}
-
 // patient reports whether a part may take any time to become healthy, as for a migration.
 func (d *decision) patient(p *part) bool {
 	h := p.note.history
@@ -102,25 +93,42 @@ func (d *decision) patient(p *part) bool {
 	return byPerson && !h.restarted
 }
 
-// hangs is for a part that is Unhealthy.
+// inGrace reports whether the last start of a part may still be under way.
+func (d *decision) inGrace(p *part) bool {
+	return d.patient(p) || !d.reached(p.note.history.since+startGrace)
+}
+
+// hangs is for a part that is Unhealthy or Stranded.
 func (d *decision) hangs(p *part) bool {
 	h := p.note.history
 	switch {
 	case d.outdated(p):
 		return false
-	case d.patient(p) && !h.wasUp:
-		return false
 	case h.due != 0:
 		return true
-	case h.upSince == 0 && !d.reached(h.since+startGrace):
+	case h.upSince != 0:
+	case p.State == Unhealthy, d.inGrace(p):
 		return false
 	}
 	return d.m.run.paused == 0 || d.reached(d.m.run.paused+startGrace)
 }
 
+// neverHealthy reports whether a part has failed its own health check ever since its start. The check itself may
+// be at fault, so the part runs on, as it does under Docker.
+func (d *decision) neverHealthy(p *part) bool {
+	h := p.note.history
+	sinceStart := p.State == Unhealthy && h.upSince == 0 && h.due == 0
+	return sinceStart && p.Work != Awaited && !d.inGrace(p)
+}
+
+func (d *decision) tendNeverHealthy(p *part) {
+	p.note.Trial = false
+	p.note.history.trouble = Serving
+	d.plan.Unhealthy = append(d.plan.Unhealthy, p.Key)
+}
+
 func (d *decision) tendUp(p *part) {
 	h := &p.note.history
-	h.wasUp = true
 	h.idle = p.State == Idle
 	h.upSince = cmp.Or(h.upSince, d.Now)
 	h.due = 0
@@ -146,40 +154,41 @@ func (d *decision) onTrial(p *part) bool {
 	return tried && d.stays(p)
 }
 
-// endures reports whether a restart of the whole service would be against a person, or only interrupt what works.
-func (d *decision) endures(p *part) bool {
-	if d.some(d.onTrial) || d.some(d.awaitsPerson) {
-		return true
-	}
-	othersWork := d.some(func(other *part) bool {
-		if other == p {
-			return false
-		}
-		works := other.note.history.begun && other.note.history.trouble != Failing
-		return works && other.needsProcess()
-	})
-	if !othersWork {
+// attended reports whether a person is at work on the service.
+func (d *decision) attended() bool { return d.some(d.onTrial) || d.some(d.awaitsPerson) }
+
+// endures reports whether a restart of the whole service would be against a person, or interrupt a part that works.
+func (d *decision) endures() bool { return d.attended() || d.some(d.works) }
+
+// works also counts a part that has yet to start, unless it waits for a job that fails.
+func (d *decision) works(p *part) bool {
+	h := p.note.history
+	if h.trouble == Failing || !d.comes(p) {
 		return false
 	}
-	mayMigrate := d.m.run.attended != 0 && d.Now-d.m.run.attended < migrationTime
-	futile := d.m.Retried && !d.CanMove
-	return mayMigrate || futile
+	if before := d.predecessor(p); before != nil && !h.begun {
+		return d.works(before)
+	}
+	return true
 }
 
-func (p *part) needsProcess() bool { return !p.note.Done && p.State != Idle }
+func keepsFailing(p *part) bool { return broken(p) || p.note.history.ends > restartsAlone }
+
+// broken reports whether a part keeps failing, while the service stays here.
+func broken(p *part) bool { return p.note.history.endured && p.note.history.trouble == Failing }
 
 // tendRefusal is for a part that cannot be started at all.
 func (d *decision) tendRefusal(p *part) {
 	h := &p.note.history
 	if h.due == 0 {
-		if !d.endures(p) {
+		h.trouble = Failing
+		if h.endured = d.endures(); !h.endured {
 			d.m.run.failed = true
 			d.report(p, Crashed, Failing, h.refusal.err.Error())
 			d.end(Ending{Err: h.refusal.err})
 			return
 		}
 		h.begun = false
-		h.trouble = Failing
 		h.cause = h.refusal.err.Error()
 		h.backoff = min(max(2*h.backoff, plainDelay), maxDelay)
 		h.due = d.Now + h.backoff
@@ -226,11 +235,16 @@ func (d *decision) noteCrash(p *part) {
 		h.trouble = Starting
 	case h.ends > restartsAlone && d.Now-h.loopSince >= minLoop:
 		h.trouble = Failing
-		if h.endured = d.endures(p); !h.endured {
-			d.m.run.failed = !d.m.Retried
-			d.end(Ending{Err: errors.New(h.cause), Restarts: restartsAlone, Looped: d.Now - h.loopSince})
+		if h.endured = d.endures(); !h.endured {
+			d.escalate(errors.New(h.cause), d.Now-h.loopSince)
 		}
 	}
+}
+
+// escalate restarts the whole service. The second time in a row, package lease leaves it to a standby.
+func (d *decision) escalate(cause error, looped time.Duration) {
+	d.m.run.failed = !d.m.Retried
+	d.end(Ending{Err: cause, Restarts: restartsAlone, Looped: looped})
 }
 
 // excused reports whether a part may have ended because another one is not up. Without edgeraft, only a part with a
@@ -241,7 +255,7 @@ func (d *decision) excused(p *part) bool {
 		return true
 	case len(d.parts) == 1 || d.m.Retried: // a second grace would only delay the move to a standby
 		return false
-	case p.note.history.proven || p.State == Unhealthy:
+	case p.note.history.proven || p.State.hung():
 		return false
 	}
 	return p.Policy.Restarts && d.Now-d.m.run.began < startGrace
@@ -277,7 +291,7 @@ func (h *history) count(p Part, now time.Duration) {
 	}
 	h.ends++
 	again := h.ends > 1 && !steady
-	if again || p.State == Unhealthy {
+	if again || p.State.hung() {
 		h.trouble = Failing
 	}
 	h.due = now + h.nextPause(p.Policy)

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -31,17 +32,21 @@ func TestVerdictsOnAPart(t *testing.T) {
 			"app 2m0s", "serving starting serving"},
 		"two crashes, and recovery": {story{app: endsAfter(m, s, forever), settings: restarting, lasts: 5 * m},
 			"app 1m1.3s", "serving starting serving failing serving"},
-		"a crash loop": {story{app: endsAfter(m, 0), db: up, settings: restarting, lasts: 5 * m},
+		"a crash loop": {story{app: endsAfter(m, 0), settings: restarting, lasts: 5 * m},
 			"app 1m11.6s, escalate 1m11.65s", "serving starting failing"},
-		"a crash loop without a policy": {story{app: endsAfter(0), db: up, settings: unit, lasts: 5 * m},
+		"a crash loop without a policy": {story{app: endsAfter(0), settings: unit, lasts: 5 * m},
 			"escalate 14.2s", "starting failing"},
 		"a crash loop of the only part": {story{app: endsAfter(0), settings: restarting, lasts: 5 * m},
 			"escalate 11.7s", "starting failing"},
-		"a crash loop beside parts that work": {story{app: endsAfter(0), db: up, retried: true, alone: forever, settings: restarting, lasts: 5 * m},
+		"a crash loop beside parts that work": {story{app: endsAfter(0), db: up, retried: true, settings: restarting, lasts: 5 * m},
 			"app 46.8s, app 1m26.85s, app 2m26.9s, app 3m26.95s, app 4m27s", "starting failing"},
-		"such a loop until a standby comes": {story{app: endsAfter(0), db: up, retried: true, alone: 3 * m, settings: restarting, lasts: 5 * m},
-			"app 3m26.95s, escalate 3m27s", "starting failing"},
-		"such a loop until a repair": {story{app: endsAfter(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 11*m, forever), db: up, retried: true, alone: forever, settings: restarting, lasts: 20 * m},
+		"such a loop in the first run": {story{app: endsAfter(m, 0), db: up, settings: restarting, lasts: 2 * time.Hour},
+			"app 1h59m32.65s", "serving starting failing"},
+		"such a loop until the check fails": {story{app: endsAfter(0), db: up, answers: 10 * m, settings: restarting, lasts: time.Hour},
+			"escalate 10m25.35s", "starting failing"},
+		"such a loop beside a slow start": {story{app: endsAfter(0), db: remains(Changing), answers: tick, retried: true, settings: restarting, lasts: time.Hour},
+			"escalate 2m2.3s", "starting failing"},
+		"such a loop until a repair": {story{app: endsAfter(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 11*m, forever), db: up, retried: true, settings: restarting, lasts: 20 * m},
 			"app 46.8s, app 11m46.9s", "starting failing serving starting serving"},
 		"a crash each minute": {story{app: endsAfter(m), settings: restarting, lasts: 10 * m},
 			"app 3m0.3s, escalate 4m0.3s", "serving failing"},
@@ -57,11 +62,15 @@ func TestVerdictsOnAPart(t *testing.T) {
 			"app 4m55s, app 5m0s", "serving"},
 		"it ends with success at once": {story{app: endsAfter(0), settings: Part{Unit: true, Policy: Policy{Restarts: true, Always: true}, Exit: Success}, lasts: 5 * m},
 			"escalate 11.7s", "starting failing"},
-		"it waits in vain": {story{app: endsAfter(0), db: up, settings: restarting, lasts: 5 * m},
+		"it waits in vain": {story{app: endsAfter(0), db: endsAfter(0), settings: restarting, lasts: 5 * m},
 			"escalate 2m2.8s", "starting failing"},
 		"a slow start": {story{app: once(Unhealthy, 0, 110*s), lasts: 5 * m},
 			"", "starting serving"},
 		"never healthy": {story{app: remains(Unhealthy), lasts: 20 * m},
+			"", "starting serving"},
+		"healthy, and never again": {story{app: unhealthyAfter(m), lasts: 20 * m},
+			"app 1m1s", "serving failing serving"},
+		"never in its network": {story{app: remains(Stranded), lasts: 20 * m},
 			"escalate 8m3.2s", "starting failing"},
 		"healthy, then not": {story{app: once(Unhealthy, 5*s, forever), lasts: m},
 			"app 6s", "serving failing serving"},
@@ -97,19 +106,17 @@ func TestVerdictsOnAPart(t *testing.T) {
 			"", "starting serving"},
 		"made by hand, healthy, then not": {story{app: once(Unhealthy, 5*m, forever), settings: Part{Loose: true}, lasts: 6 * m},
 			"app 5m1s", "serving failing serving"},
-		"a crash loop with no part to spare": {story{app: endsAfter(0), db: remains(Idle), retried: true, alone: forever, settings: restarting, lasts: 5 * m},
-			"escalate 11.7s", "starting failing"},
-		"two crash loops": {story{app: endsAfter(0), db: endsAfter(0), retried: true, alone: forever, settings: restarting, lasts: 5 * m},
-			"escalate 11.7s", "starting failing"},
-		"a crash loop beside a part that starts": {story{app: endsAfter(0), db: remains(Changing), retried: true, alone: forever, settings: restarting, lasts: 5 * m},
+		"a crash loop beside a unit without a process": {story{app: endsAfter(0), db: remains(Idle), retried: true, settings: restarting, lasts: 5 * m},
 			"app 4m27s", "starting failing"},
-		"it cannot start": {story{app: up, db: up, refuses: span{0, forever}, alone: forever, lasts: m},
-			"end 50ms", "failing"},
-		"it cannot start until a repair": {story{app: up, db: up, refuses: span{0, 2 * m}, retried: true, alone: forever, lasts: 5 * m},
+		"two crash loops": {story{app: endsAfter(0), db: endsAfter(0), retried: true, settings: restarting, lasts: 5 * m},
+			"escalate 11.7s", "starting failing"},
+		"a crash loop beside a part that starts": {story{app: endsAfter(0), db: remains(Changing), retried: true, settings: restarting, lasts: 5 * m},
+			"app 4m27s", "starting failing"},
+		"it cannot start until a repair": {story{app: up, db: up, refuses: span{0, 2 * m}, lasts: 5 * m},
 			"app 2m3.35s", "failing serving"},
-		"it cannot start, and a standby comes": {story{app: up, db: up, refuses: span{0, forever}, retried: true, alone: 2 * m, lasts: 5 * m},
-			"end 2m3.4s", "failing"},
-		"it cannot start, and nothing else runs": {story{app: up, refuses: span{0, forever}, retried: true, alone: forever, lasts: m},
+		"it cannot start, and the check fails": {story{app: up, db: up, refuses: span{0, forever}, answers: 5 * m, lasts: time.Hour},
+			"escalate 5m21.7s", "failing"},
+		"it cannot start, and nothing else runs": {story{app: up, refuses: span{0, forever}, retried: true, lasts: m},
 			"end 50ms", "failing"},
 		"one restart is refused": {story{app: endsAfter(m, forever), refuses: span{m, m + 2*s}, lasts: 5 * m},
 			"app 1m1s, app 1m2.05s", "failing serving"},
@@ -132,6 +139,24 @@ func TestVerdictsOnAPart(t *testing.T) {
 	}
 }
 
+func unhealthyAfter(healthy time.Duration) program {
+	return func(n int, ran time.Duration) State {
+		if n == 0 && ran < healthy {
+			return Up
+		}
+		return Unhealthy
+	}
+}
+
+func TestContainerThatWasNeverHealthyIsNamed(t *testing.T) {
+	t.Parallel()
+	for lasts, want := range map[time.Duration][]string{time.Minute: nil, 3 * time.Minute: {"app"}} {
+		if _, _, plan := (story{app: remains(Unhealthy), lasts: lasts}).play(); !slices.Equal(plan.Unhealthy, want) {
+			t.Errorf("after %v, the unhealthy parts are %q", lasts, plan.Unhealthy)
+		}
+	}
+}
+
 func idleThenUnknown(_ int, ran time.Duration) State {
 	if ran < time.Minute {
 		return Idle
@@ -141,7 +166,7 @@ func idleThenUnknown(_ int, ran time.Duration) State {
 
 func TestCrashLoopGetsItsGraceOnce(t *testing.T) {
 	t.Parallel()
-	s := story{app: endsAfter(0), db: up, settings: restarting, lasts: time.Hour}
+	s := story{app: endsAfter(0), db: endsAfter(0), settings: restarting, lasts: time.Hour}
 	for i, patient := range []bool{true, false, true} {
 		_, _, plan := s.play()
 		if plan.End == nil || (plan.End.Looped >= startGrace) != patient {

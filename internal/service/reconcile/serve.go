@@ -33,6 +33,7 @@ func (d *decision) serve() {
 	for _, p := range d.parts {
 		d.tend(p)
 	}
+	d.tendCheck()
 	if !d.some(func(p *part) bool { return !finished(p) }) && d.m.Stage == Open {
 		d.end(Ending{Err: errors.New("all containers have ended")})
 	}
@@ -94,7 +95,7 @@ func (d *decision) admit() {
 
 // tend decides about one part.
 func (d *decision) tend(p *part) {
-	d.noteAttention(p)
+	d.plan.Status.Patient = d.plan.Status.Patient || d.patient(p)
 	switch {
 	case p.State == Unknown:
 		d.presume(p)
@@ -141,7 +142,9 @@ func (d *decision) tendActive(p *part) {
 		d.underway(p)
 	case p.State == Up || p.State == Idle:
 		d.tendUp(p)
-	case p.State == Unhealthy && d.hangs(p):
+	case d.neverHealthy(p):
+		d.tendNeverHealthy(p)
+	case p.State.hung() && d.hangs(p):
 		d.tendCrash(p)
 	default:
 		d.underway(p)

@@ -51,6 +51,7 @@ func (d *decision) report(p *part, why Reason, standing Standing, detail string)
 		s.Standing = standing
 		s.Detail = detail
 		s.AwaitsPerson = d.awaitsPerson(p)
+		s.Partial = broken(p) && !d.attended()
 	}
 }
 
@@ -87,7 +88,7 @@ func (d *decision) tellTrouble(p *part) {
 
 // underway is for a part that starts or ends.
 func (d *decision) underway(p *part) {
-	d.plan.Changing = d.plan.Changing || p.State != Unhealthy
+	d.plan.Changing = d.plan.Changing || !p.State.hung()
 	switch h := p.note.history; {
 	case h.trouble == Failing:
 		d.tellTrouble(p)

@@ -47,7 +47,7 @@ type story struct {
 	lasts    time.Duration
 
 	waits, retried, empty bool
-	alone                 time.Duration    // until then, no standby is ready
+	answers               time.Duration    // it has a --check unless this is 0, and that passes until then
 	packages, refuses     [2]time.Duration // between these times, apt works, or app cannot be started
 }
 
@@ -108,10 +108,9 @@ func (s story) play() (actions, standings string, plan Plan) {
 		plan.Memory.Notes[a.Key] = Note{LastStart: LastStart{Explained: true}}
 	}
 	var did []string
-	f := Facts{Role: Holding, Token: 1, Waits: s.waits, HasProcess: !s.empty}
+	f := Facts{Role: Holding, Token: 1, Waits: s.waits, HasProcess: !s.empty, HasCheck: s.answers != 0}
 	for at := time.Duration(0); at <= s.lasts && plan.End == nil; at += tick {
 		f.Now = time.Hour + at
-		f.CanMove = at >= s.alone
 		f.PackagesChanging = between(at, s.packages)
 		f.Parts = f.Parts[:0]
 		due := plan.Next != 0 && plan.Next <= f.Now
@@ -130,7 +129,7 @@ func (s story) play() (actions, standings string, plan Plan) {
 		f.Results = nil
 		for _, action := range plan.Actions {
 			f.Results = append(f.Results, s.act(action, cast, at))
-			if at > 0 {
+			if at > 0 && action.Verb != Check {
 				did = append(did, fmt.Sprint(action.Parts[0].Name, " ", at))
 			}
 		}
@@ -143,6 +142,9 @@ func (s story) play() (actions, standings string, plan Plan) {
 
 func (s story) act(action Action, cast []*actor, at time.Duration) Result {
 	switch {
+	case action.Verb == Check && at >= s.answers:
+		return Result{Action: action, Err: errors.New("no answer")}
+	case action.Verb == Check:
 	case action.Parts[0].Name == "db":
 		cast[0].start(at)
 	case between(at, s.refuses):

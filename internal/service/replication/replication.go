@@ -85,7 +85,7 @@ func Close(data *replica.Replica, agent *client.Client) {
 	ctx, cancel := context.WithTimeout(context.Background(), MaxLinger)
 	defer cancel()
 	grace := stopGrace
-	if shutsDown(ctx) {
+	if ShutsDown(ctx) {
 		grace = shutdownGrace
 		// The agent's unit announces it too, but by then this device takes no last version.
 		if err := agent.AnnounceShutdown(ctx); err != nil && client.Code(err) != api.CodeForbidden {
@@ -96,8 +96,8 @@ func Close(data *replica.Replica, agent *client.Client) {
 	data.Close()
 }
 
-// shutsDown is false on a device without systemd.
-func shutsDown(ctx context.Context) bool {
+// ShutsDown reports whether this device shuts down. It is false on a device without systemd.
+func ShutsDown(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, shutdownGrace)
 	defer cancel()
 	state, err := command.Output(ctx, "systemctl", "show", "--property=SystemState", "--value")

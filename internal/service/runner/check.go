@@ -50,7 +50,7 @@ func (d *driver) setChecks(on bool) {
 		grace = endlessGrace
 	}
 	go watch(ctx, grace, func(ctx context.Context) error {
-		err := d.check(ctx, token)
+		err := d.CheckOnce(ctx, token)
 		select {
 		case results <- err:
 		case <-ctx.Done():
@@ -92,8 +92,8 @@ func watch(ctx context.Context, patience time.Duration, check func(context.Conte
 	}
 }
 
-// check runs the command of the health check once.
-func (o Options) check(ctx context.Context, token uint64) error {
+// CheckOnce runs the command of the health check once.
+func (o Options) CheckOnce(ctx context.Context, token uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, CheckTimeout)
 	defer cancel()
 	if isProbe(o.Check) {

@@ -51,7 +51,7 @@ func TestCheckLeavesNothing(t *testing.T) {
 		closed <- err
 	}()
 	o := Options{Check: "exec 3> " + held + "; sleep 1000 & exit 0"}
-	if err := errors.Join(o.check(t.Context(), 7), <-closed); err != nil {
+	if err := errors.Join(o.CheckOnce(t.Context(), 7), <-closed); err != nil {
 		t.Error(err)
 	}
 }

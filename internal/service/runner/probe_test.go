@@ -13,7 +13,7 @@ func TestProbes(t *testing.T) {
 	server := httptest.NewServer(pages)
 	port := strings.Replace(server.URL, "http", "tcp", 1)
 	for check, passes := range map[string]bool{server.URL + "/login": true, server.URL + "/missing": false, port: true, "echo http://x": true} {
-		if err := (Options{Check: check}).check(t.Context(), 1); (err == nil) != passes {
+		if err := (Options{Check: check}).CheckOnce(t.Context(), 1); (err == nil) != passes {
 			t.Errorf("%s: %v", check, err)
 		}
 	}

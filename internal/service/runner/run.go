@@ -96,6 +96,8 @@ type Options struct {
 	Restart bool
 	// Prefer is the name or the ID of the preferred owner of the lock.
 	Prefer string
+	// Returns, if not nil, reports whether the program has left this device for a reboot. The device then counts as preferred.
+	Returns func() bool
 	// Check is a URL (http, https, tcp) or a shell command that fails if the program hangs.
 	Check string
 	// PrepareCheck, if not nil, adapts the process of a shell check before it starts.

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os/exec"
 	"slices"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
 	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+	"github.com/edgeraft/edgeraft/internal/service/runner"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
 )
 
@@ -40,11 +42,15 @@ func (d *device) follow(ctx context.Context, r round) (again bool) {
 }
 
 func (d *device) announce(ctx context.Context, before, now *round) {
+	d.noteRest(ctx, before, now)
 	if now.Early {
 		d.hurry.Wake()
 	}
 	if now.Early != before.Early || !errors.Is(now.Unfit, before.Unfit) {
 		d.replan.Wake()
+		d.reinspect.Wake()
+	}
+	if before.Memory.Turn != 0 && now.Memory.Turn == 0 { // a standby needs all devices
 		d.reinspect.Wake()
 	}
 	if now.Ready { // new listeners would only delay a failover
@@ -76,11 +82,14 @@ func (s *supervisor) act(ctx context.Context, a reconcile.Action) error {
 		return err
 	case reconcile.Wake:
 		logf("the service is started, because its containers were")
-		return s.project.redefine(ctx, func(spec *service.Spec) (changed bool) {
+		return redefine(ctx, s.agent, s.name, func(spec *service.Spec) (changed bool) {
 			changed = spec.Stopped
 			spec.Stopped = false
+			service.Place(spec, s.order.Load().Device)
 			return changed
 		})
+	case reconcile.Check:
+		return s.check(ctx)
 	case reconcile.Confine:
 		return s.confine(ctx, a.Why)
 	case reconcile.Complete:
@@ -93,6 +102,24 @@ func (s *supervisor) act(ctx context.Context, a reconcile.Action) error {
 	err := s.thawed(func() error { return s.actOnParts(ctx, a) })
 	s.quotes.noteError(err)
 	return err
+}
+
+// check runs --check once, as the runner does.
+func (s *supervisor) check(ctx context.Context) error {
+	r := s.current.Load()
+	if r == nil {
+		return errDropped
+	}
+	o := runner.Options{Agent: s.agent, Name: s.name, Check: s.accepted.Spec.Check, PrepareCheck: s.prepareCheck}
+	return o.CheckOnce(ctx, r.token)
+}
+
+// prepareCheck implements runner.Options.PrepareCheck. The check of a Compose project runs as root.
+func (w *workload) prepareCheck(ctx context.Context, cmd *exec.Cmd) error {
+	if w.project != nil {
+		return nil
+	}
+	return w.units[len(w.units)-1].Impersonate(ctx, cmd)
 }
 
 func (w *workload) actOnParts(ctx context.Context, a reconcile.Action) (err error) {
@@ -122,7 +149,7 @@ func (p *project) publish(ctx context.Context, record reconcile.Record) error {
 	if superseded(set) {
 		return reconcile.ErrStandby
 	}
-	return p.redefine(ctx, func(spec *service.Spec) (changed bool) {
+	return redefine(ctx, p.agent, p.name, func(spec *service.Spec) (changed bool) {
 		changed = spec.Unfinished != record.Unfinished || !slices.Equal(spec.Images, record.Floors)
 		spec.Images = record.Floors
 		spec.Unfinished = record.Unfinished

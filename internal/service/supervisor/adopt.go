@@ -137,7 +137,7 @@ func (p *project) accept(ctx context.Context, next *compose.Project, resolved []
 	defer p.keeper.changed.Wake() // there may be new parts
 	if sum != before {
 		p.Store(next.WithSum(before))
-		err := p.redefine(ctx, func(spec *service.Spec) bool {
+		err := redefine(ctx, p.agent, p.name, func(spec *service.Spec) bool {
 			changed := spec.Compose == next.Spec().Compose && spec.ComposeSum != sum
 			spec.ComposeSum = sum
 			return changed

@@ -32,9 +32,8 @@ type device struct {
 	run      *run               // of this round, or nil
 	census   func() tree.Census // of the files that the last run has left, or nil
 	made     []compose.HandMade // in this round
-	canMove  bool
-	admitted bool  // the data was checked under the containers that a person has started early
-	refusal  error // of that check
+	admitted bool               // the data was checked under the containers that a person has started early
+	refusal  error              // of that check
 }
 
 func newDevice(s *supervisor) (*device, error) {
@@ -56,10 +55,7 @@ func (d *device) gather(ctx context.Context, f *reconcile.Facts, m *reconcile.Me
 	if begins && d.onChosenData != nil {
 		f.Chosen = d.onChosenData()
 	}
-	if m.Retried && len(f.Results) > 0 { // once for each attempt, because it costs the agent a whole status
-		d.canMove = d.hasStandby(ctx)
-	}
-	f.CanMove = d.canMove
+	f.Healthy = d.reporter.State() == api.ServiceRunning
 	f.Settled = d.data == nil || d.data.Settled(time.Now().Add(m.RolledBack-uptime()))
 	for _, u := range d.units {
 		f.Commands = append(f.Commands, u.Commands(ctx)...)
@@ -92,9 +88,11 @@ func (s *supervisor) look(ctx context.Context, f *reconcile.Facts, m reconcile.M
 	spec := cmp.Or(known.spec(), &known.accepted)
 	f.Waits = spec.OnStop == api.OnStopWait
 	f.HasData = len(service.Folders(known.accepted)) > 0
+	f.HasCheck = known.accepted.Check != ""
 	f.Meant = spec.Meant
 	if known.order != nil && known.order.Spec != nil {
 		f.Cluster = &reconcile.Cluster{Order: spec.Restarts, Halted: spec.Stopped, Record: reconcile.Record{Floors: spec.Images, Unfinished: spec.Unfinished}}
+		f.Cluster.Returns = service.Returns(*spec, known.order.Device)
 	}
 	f.Role = reconcile.Down
 	if r == nil {

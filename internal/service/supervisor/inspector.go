@@ -63,11 +63,13 @@ type inspector struct {
 }
 
 func newInspector(s *supervisor) *inspector {
-	return &inspector{
+	i := &inspector{
 		supervisor: s, yields: s.accepted.Yields, began: time.Now(), lastFine: time.Now(), changedRole: time.Now(),
 		files:     &conffile.Reader{Follows: service.Folders(s.accepted.Spec)},
 		reference: openReference(s.agent, s.accepted.Spec, service.ReferenceFile(s.name), service.ProvenFile(s.name)),
 	}
+	i.reference.recall(s.last.hold.Load() != nil)
+	return i
 }
 
 func (i *inspector) run(ctx context.Context) {
@@ -105,7 +107,7 @@ func (i *inspector) inspect(ctx context.Context) (settled bool) {
 	o := i.observe(ctx, i.files)
 	o.profile.Jobs = i.tendDependents(ctx)
 	i.reference.redefine(i.acceptedSpec())
-	o.problem = cmp.Or(decided.unconfined(), o.problem, i.yield(ctx))
+	o.problem = cmp.Or(decided.unconfined(), o.problem, o.lacksDevice(i.ranLast()), i.yield(ctx))
 	o.address = i.tendAddress(ctx)
 	// A new standby is not ready before it has asked. Any other does not wait for a holder that may be dead.
 	if i.reference.theirs == nil {
@@ -146,7 +148,7 @@ func (i *inspector) publish(ctx context.Context, o observation) readiness {
 		compared := i.reference.compare(o.profile).Without(i.meant())
 		kept = i.reference.note(time.Now(), o.profile, i.reporter.State(), len(compared) == 0)
 		if i.reference.theirs != nil {
-			differences = append(differences, compared...)
+			differences = append(differences, slices.DeleteFunc(slices.Clone(compared), i.reference.isAhead)...)
 		}
 		if !holds {
 			leftBehind = i.reference.leftBehind(compared)
@@ -241,6 +243,12 @@ func (i *inspector) warnings(ctx context.Context) (all []api.ServiceWarning) {
 	}
 	if i.runsDocker() {
 		all = append(all, api.ServiceWarning{Cause: api.CauseEscapes, Text: systemd.ErrEscapes.Error()})
+	}
+	for _, key := range i.keeper.latest.Load().Unhealthy {
+		all = append(all, api.ServiceWarning{
+			Cause: api.CauseNeverHealthy, Subject: key, Next: "sudo edgeraft service logs " + i.name,
+			Text: "the container " + key + " has failed its own health check ever since its start, and runs on",
+		})
 	}
 	state := i.reporter.State()
 	down := i.ranLast() && !i.stopped() && (!f.holds || state == api.ServiceFailing)

@@ -21,7 +21,8 @@ type observation struct {
 	profile     profile.Profile
 	whole       bool // each resource has described itself
 	faults      profile.Differences
-	problem     error // why this device could not run the service
+	unplugged   []error // as in service.Inspection
+	problem     error   // why this device could not run the service
 	unfreezable error
 	address     error // why this device cannot hold the virtual IP
 }
@@ -32,12 +33,23 @@ func (w *workload) observe(ctx context.Context, files *conffile.Reader) observat
 		found, err := r.Inspect(ctx, files)
 		o.profile.Parts = append(o.profile.Parts, found.Parts...)
 		o.faults = append(o.faults, found.Faults...)
+		o.unplugged = append(o.unplugged, found.Unplugged...)
 		o.whole = o.whole && len(found.Parts) > 0
 		o.problem = cmp.Or(o.problem, err)
 		o.unfreezable = cmp.Or(o.unfreezable, found.Unfreezable)
 	}
 	o.problem = cmp.Or(o.problem, service.Missing(w.accepted.Spec.Files), observeGrant(w.accepted, &o.profile))
 	return o
+}
+
+// lacksDevice returns the missing device file that keeps the service away. On the last holder it holds back only its
+// own part, as on a plain device.
+func (o observation) lacksDevice(ranLast bool) error {
+	othersCanRun := len(o.unplugged) < len(o.profile.Parts)
+	if len(o.unplugged) == 0 || (ranLast && othersCanRun) {
+		return nil
+	}
+	return o.unplugged[0]
 }
 
 // readiness is what an inspection has found.

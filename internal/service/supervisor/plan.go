@@ -95,6 +95,10 @@ func (f facts) notReady() error {
 		return reason.New(api.CauseDrained, "the device is drained")
 	case f.order.Shutdown:
 		return errors.New("the quorum ends with devices that shut down")
+	case service.ReservedElsewhere(*f.order.Spec, f.order.Device):
+		err := fmt.Errorf("its holder was shut down while it waited for you to start it; to start it without that device, "+
+			"on the files as they were left, type: sudo edgeraft service start %s", f.accepted.Name)
+		return reason.With(api.CauseReserved, "", err)
 	case f.order.Pin != 0 && f.pinned == nil && !f.holds:
 		return errors.New("it gives up a pin that it has not stored")
 	}

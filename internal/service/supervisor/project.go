@@ -72,17 +72,17 @@ func (p *project) defined() *service.Spec {
 }
 
 // redefine changes the cluster's definition. After a conflict, the caller's next look tries again.
-func (p *project) redefine(ctx context.Context, change func(*service.Spec) (changed bool)) error {
+func redefine(ctx context.Context, agent *client.Client, name string, change func(*service.Spec) (changed bool)) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	order, err := p.agent.Service(ctx, p.name, "")
+	order, err := agent.Service(ctx, name, "")
 	if err != nil {
 		return err
 	}
 	if order.Spec == nil || !change(order.Spec) {
 		return nil
 	}
-	return p.agent.DefineService(ctx, *order.Spec)
+	return agent.DefineService(ctx, *order.Spec)
 }
 
 // withCure adds what a person can do to a service.OlderImageError.

@@ -46,7 +46,9 @@ type profileAnswer struct {
 	Definition string `json:"definition"`
 	Holds      bool   `json:"holds,omitempty"`
 	// Untried is true while the service has not run well with this profile. It is better than none.
-	Untried bool             `json:"untried,omitempty"`
+	Untried bool `json:"untried,omitempty"`
+	// Follows is the ID of the model before this device, while the profile is the one with which it has taken over.
+	Follows string           `json:"follows,omitempty"`
 	Profile *profile.Profile `json:"profile,omitempty"` // absent if it is the known one
 }
 
@@ -60,6 +62,8 @@ type storedReference struct {
 	Holder     profile.Holder `json:"holder"`
 	// Former is the name of this device if it was the model before, and has changes that the holder lacks.
 	Former string `json:"former,omitempty"`
+	// Untouched says that nobody has changed the holder since it took over from this device.
+	Untouched bool `json:"untouched,omitempty"`
 }
 
 // reference keeps the profile with which this device compares itself. A device without one is the model
@@ -77,6 +81,8 @@ type reference struct {
 	holder string           // ID of the holder, if it has answered the last question
 	self   string           // ID of this device
 	ran    bool             // the service has run here since this device became the model
+	// before has the model before this device, and the profile with which this device has replaced it.
+	before struct{ device, revision string }
 	stored struct {
 		at       time.Time
 		revision string // of the profile in the file
@@ -105,6 +111,9 @@ func openReference(agent profileAgent, spec service.Spec, path, provenPath strin
 	}
 	return r
 }
+
+// recall tells a new supervisor whether this device has held the service last, as it has before a reboot.
+func (r *reference) recall(heldLast bool) { r.ran = heldLast && r.theirs == nil }
 
 func definitionOf(spec service.Spec) string {
 	return strings.Join(spec.Units, " ") + "/" + spec.ComposeSum
@@ -164,6 +173,7 @@ func (r *reference) fetch(ctx context.Context) (changed bool) {
 	}
 	holder := profile.Holder{Name: r.nameOf(ctx, device), Profile: *answer.Profile}
 	next := &storedReference{Format: referenceFormat, Key: r.key, Definition: r.definition, Device: device, Holder: holder}
+	next.Untouched = answer.Follows != "" && answer.Follows == r.self
 	if r.theirs != nil {
 		next.Former = r.theirs.Former
 	} else if r.ran {
@@ -173,13 +183,23 @@ func (r *reference) fetch(ctx context.Context) (changed bool) {
 	return true
 }
 
+// isAhead reports whether a difference from the reference is a setting with which this device has last run the
+// service, or a later one. The device does not go last for that.
+func (r *reference) isAhead(d profile.Difference) bool {
+	if r.theirs == nil || r.theirs.Former == "" {
+		return false
+	}
+	setting := d.Weight == profile.Unequal && !d.Program
+	return d.Change || (setting && r.theirs.Untouched)
+}
+
 // leftBehind warns if the service has left this device without a change that a person has made here. differences
 // are those from the reference.
 func (r *reference) leftBehind(differences profile.Differences) []api.ServiceWarning {
 	if r.theirs == nil || r.theirs.Former == "" {
 		return nil
 	}
-	i := slices.IndexFunc(differences, func(d profile.Difference) bool { return d.Change })
+	i := slices.IndexFunc(differences, r.isAhead)
 	if i < 0 {
 		r.theirs.Former = "" // later changes are those of a standby
 		r.stored.revision = ""
@@ -251,6 +271,8 @@ func (r *reference) note(now time.Time, own profile.Profile, state string, equal
 		if err := os.Remove(r.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("forget the last holder's profile: %w", err)
 		}
+		r.before.device = r.theirs.Device
+		r.before.revision = own.Revision()
 		r.theirs = nil
 		r.stored.revision = ""
 		r.stored.at = time.Time{}
@@ -278,6 +300,9 @@ func (r *reference) offer(own profile.Profile, state string, sound bool) {
 			next.Profile = last.Profile
 			next.Untried = false
 		}
+	}
+	if own.Revision() == r.before.revision {
+		next.Follows = r.before.device
 	}
 	r.model.Store(&next)
 }

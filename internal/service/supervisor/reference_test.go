@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -215,4 +216,38 @@ func TestFormerHolderTellsOfItsChange(t *testing.T) {
 	c.expect(warns("kitchen", edited), "sudo edgeraft service move redis")
 	c.expect(warns("kitchen", redis("8")), "[]")
 	c.expect(warns("kitchen", edited), "[]")
+}
+
+func TestLastHolderDoesNotGoLastForItsOwnSettings(t *testing.T) {
+	bare := redis("8")
+	bare.Parts[0].Settings = nil
+	extended := redis("8")
+	extended.Parts[0].Settings = append(extended.Parts[0].Settings, profile.Setting{Name: "/etc/redis.d/more.conf"})
+	for what, x := range map[string]struct {
+		own               profile.Profile
+		heldLast, touched bool
+		ahead             bool
+	}{
+		"a further file":                   {own: extended, heldLast: true, ahead: true},
+		"a removed file":                   {own: bare, heldLast: true, ahead: true},
+		"a file that the holder has added": {own: bare, heldLast: true, touched: true},
+		"an older program":                 {own: redis("7"), heldLast: true},
+		"a device that has never held it":  {own: extended},
+	} {
+		c := newRelay(t)
+		c.runWell("kitchen", "8")
+		c.inspect(0, "attic", "8", api.ProgramStandby)
+		c.runWell("attic", "8")
+		if x.touched {
+			c.inspect(soundAfter, "attic", "8.1", api.ServiceRunning)
+		}
+		c.boot("kitchen", "redis.service")
+		r := c.devices["kitchen"]
+		r.recall(x.heldLast)
+		c.inspect(0, "kitchen", "8", api.ProgramStandby)
+		found := r.compare(x.own)
+		if len(found) == 0 || slices.ContainsFunc(found, r.isAhead) != x.ahead || (len(r.leftBehind(found)) > 0) != x.ahead {
+			t.Errorf("%s: the differences are %+v", what, found)
+		}
+	}
 }

@@ -170,8 +170,11 @@ func (r *run) watch(ctx context.Context) {
 
 func progressOf(s reconcile.Status) runner.Progress {
 	p := runner.Progress{Up: s.Standing == reconcile.Serving, Failing: s.Standing == reconcile.Failing, Detail: s.Detail, Patient: s.Patient}
-	if s.AwaitsPerson {
+	switch {
+	case s.AwaitsPerson:
 		p.Why.Cause = api.CauseAwaitsPerson
+	case s.Partial:
+		p.Why.Cause = api.CausePartFails
 	}
 	return p
 }

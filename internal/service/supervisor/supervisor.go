@@ -63,6 +63,7 @@ type supervisor struct {
 	addressLack atomic.Pointer[error]
 	successor   atomic.Uint64 // as in reconcile.Facts
 	ending      atomic.Bool   // no further run will begin
+	rested      atomic.Bool   // reconcile.Plan.Resting has begun before any shutdown
 
 	order     atomic.Pointer[api.ServiceOrder] // nil before the first answer of the cluster
 	inspected atomic.Pointer[readiness]        // nil before the first inspection
@@ -87,15 +88,6 @@ func newSupervisor(w *workload) *supervisor {
 		w.project.keeper = w.keeper
 	}
 	return s
-}
-
-// hasStandby is false without an answer, so that nothing is stopped on a guess.
-func (s *supervisor) hasStandby(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	status, err := s.agent.Status(ctx)
-	found, _ := service.Find(status.Services, s.name)
-	return err == nil && !found.Pinned && service.HasStandby(found)
 }
 
 func (s *supervisor) run(ctx context.Context) (err error) {
@@ -128,6 +120,7 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 		tasks.Go(func() { s.followClaims(ctx) })
 	}
 	tasks.Go(func() { s.noteHolders(ctx) })
+	tasks.Go(func() { s.noteArrivals(ctx) })
 	tasks.Go(func() { s.rejoin(ctx) })
 	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, service.TopicForcePin, s.serveForcePin) })
 	tasks.Go(func() { idle.Adapt(ctx, s.reporter.Holds) })
@@ -316,12 +309,16 @@ func (s *supervisor) compete(ctx context.Context, spec service.Spec, survivor *r
 	p := competing(spec)
 	s.competesAs.Store(&spec)
 	_, _ = daemon.SdNotify(false, daemon.SdNotifyReady)
-	running, stop := context.WithCancelCause(ctx)
+	running, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer stop(nil)
 	ended := make(chan error, 1)
 	go func() { ended <- s.runUnderLock(running, p, survivor) }()
-	for {
+	for quit := ctx.Done(); ; {
 		select {
+		case <-quit:
+			quit = nil
+			s.noteLeaving(ctx)
+			stop(context.Cause(ctx))
 		case <-s.replan:
 			f := s.facts()
 			switch next := f.plan(); {
@@ -332,6 +329,9 @@ func (s *supervisor) compete(ctx context.Context, spec service.Spec, survivor *r
 			case !next.compete && !f.shutsDown():
 				stop(nil)
 			case next != p:
+				if f.shutsDown() && running.Err() == nil {
+					s.noteLeaving(ctx)
+				}
 				stop(runner.ErrRestart)
 			}
 		case err := <-ended:
@@ -350,8 +350,9 @@ func (s *supervisor) runUnderLock(ctx context.Context, p plan, survivor *runner.
 	disks := append([]string{"/var"}, service.Folders(s.accepted.Spec)...)
 	o := runner.Options{
 		Agent: s.agent, Name: s.name, Workload: s.workload, Reporter: s.reporter, Pin: s.pin, Alone: s.lone.held, Log: logf,
-		TTL: p.ttl, Prefer: p.prefer, Check: s.accepted.Spec.Check, Wait: -1, Restart: true, StopTimeout: noStopTimeout,
-		Survivor: survivor, Hurry: s.hurry, Freezes: s.freezes,
+		TTL: p.ttl, Prefer: p.prefer, Check: s.accepted.Spec.Check, PrepareCheck: s.prepareCheck,
+		Wait: -1, Restart: true, StopTimeout: noStopTimeout,
+		Survivor: survivor, Hurry: s.hurry, Freezes: s.freezes, Returns: s.returns,
 		Eligible: func() error { return s.facts().notReady() },
 		Last:     func() bool { return s.readiness().differs != "" || s.readiness().noAddress },
 		Revision: func() string { return fmt.Sprint(s.readiness().revision, "/", cleaned.look(disks)) },
@@ -362,9 +363,6 @@ func (s *supervisor) runUnderLock(ctx context.Context, p plan, survivor *runner.
 	}
 	if p.fast {
 		o.Lease = s.shortLease
-	}
-	if s.project == nil {
-		o.PrepareCheck = s.units[len(s.units)-1].Impersonate
 	}
 	s.noteAddress(nil)
 	if p.address != "" {

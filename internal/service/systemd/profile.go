@@ -91,7 +91,10 @@ func (u *Unit) Inspect(ctx context.Context, files *conffile.Reader) (service.Ins
 	if slice != u.Slice {
 		return found, fmt.Errorf("%s is not in %s: edgeraft's drop-in is missing or overridden", u.Name, u.Slice)
 	}
-	return found, service.Missing(u.installed.devices)
+	if err := service.Missing(u.installed.devices); err != nil {
+		found.Unplugged = []error{err}
+	}
+	return found, nil
 }
 
 // refresh asks systemd for the settings of the unit, unless they are fresh. An error is left in p.

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 )
 
@@ -18,6 +20,7 @@ func (s *supervisor) gather() reconcile.Facts {
 	w := s.w
 	if !w.cluster.cut {
 		definition := w.cluster.Cluster
+		definition.Returns = service.Returns(w.cluster.way, s.id())
 		s.cluster = &definition
 		if w.home != s.device {
 			s.successor = w.home.turn
@@ -26,11 +29,12 @@ func (s *supervisor) gather() reconcile.Facts {
 	f := reconcile.Facts{
 		Now: s.now - s.bootedAt, Boot: strconv.Itoa(s.boots), Role: s.role, Token: s.token, Successor: s.successor,
 		Cluster: s.cluster, Added: strconv.Itoa(s.addition), Waits: w.Waits, HasData: true, Results: s.results, Edited: s.edits,
-		HasProcess: slices.ContainsFunc(s.slots, (*slot).runs), CanMove: w.standby() != nil,
+		HasProcess: slices.ContainsFunc(s.slots, (*slot).runs), HasCheck: w.Check,
 	}
 	if s.role != reconcile.Down && s.outranked() {
 		f.Role = reconcile.Leaving
 	}
+	f.Healthy = s.reported == api.ServiceRunning && (!w.Check || s.passes())
 	f.PackagesChanging = s.upgrading
 	if f.Chosen = s.chosen && s.preparing; f.Chosen {
 		s.chosen = false
@@ -117,8 +121,11 @@ func (s *supervisor) opsOf(a reconcile.Action) []op {
 	case reconcile.Wake:
 		return s.write(func(c *reconcile.Cluster) {
 			c.Halted = false
+			s.w.place(s.device)
 			s.w.cluster.freeAt = s.now
 		})
+	case reconcile.Check:
+		return []op{s.check}
 	case reconcile.Start, reconcile.Restart:
 		s.w.judge.checkStart(s.device, s.slot(nameOf(a.Parts[0])))
 		s.w.judge.checkNetwork(s.device, a)

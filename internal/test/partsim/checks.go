@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 )
 
@@ -15,18 +16,70 @@ func (j *judge) checkEnd(d *device, e reconcile.Ending) {
 	switch {
 	case e.Final:
 		j.handsOver()
-	case e.Err == nil || !slices.ContainsFunc(d.slots, (*slot).runs):
-	case j.mayMove || slices.ContainsFunc(j.plain.slots, j.tooOld):
+	case e.Err == nil:
+	case j.isLost(d):
+		j.mayMove = true
+	case slices.ContainsFunc(j.plain.slots, j.tooOld):
+		j.use(outdated)
+		j.starts = nil
 	case len(j.w.owner.queue) == 0:
 		j.w.fail("edgeraft ends a service that works: %v", e.Err)
 	}
 }
 
-// checkLoop judges a part that has failed for loopTime. Each of the owner's commands may prolong that time.
+// isLost reports whether no part works, or --check fails.
+func (j *judge) isLost(d *device) bool {
+	works := func(s *slot) bool { return s.runs() && !d.doomed(s) }
+	return !slices.ContainsFunc(d.slots, works) || (j.w.Check && !d.passes())
+}
+
+// checkLoop judges a part that has failed for loopTime. A part that the owner has stopped or started keeps the service here.
 func (j *judge) checkLoop(states States) {
-	unattended := !j.commanded && j.w.standby() != nil
-	if unattended && states.failing() {
+	d := j.w.home
+	wouldHelp := func(other *device) bool {
+		ready := other.super.unfit() == nil && other.super.reported != api.ServiceFailing
+		return ready && !slices.ContainsFunc(other.slots, isBroken)
+	}
+	if j.commanded || d.super.plan.Attended {
+		return
+	}
+	if states.failing() && j.isLost(d) && slices.ContainsFunc(j.w.devices, wouldHelp) {
 		j.w.fail("a crash loop does not move the service")
+	}
+}
+
+func isBroken(s *slot) bool { return s.broken }
+
+// countRestarts demands that each part keeps its process which would keep it on a plain device.
+func (j *judge) countRestarts() {
+	d := j.w.home
+	for name, start := range j.starts {
+		if s := d.slot(name); s.start != start {
+			j.w.fail("%s has restarted, and has not on the plain device", name)
+		}
+	}
+	j.starts = map[string]int{}
+	for _, s := range d.slots {
+		if d.gate && !s.Job && s.runs() && !d.doomed(s) {
+			j.starts[s.Name] = s.start
+		}
+	}
+	j.excuseRestarts(nil)
+}
+
+// excuseRestarts follows the failure of some parts. On a plain device, it also reaches those that use them or are bound to them.
+func (j *judge) excuseRestarts(failed []string) {
+	d := j.w.home
+	for _, s := range d.slots {
+		if s.broken || slices.Contains(failed, s.Uses) || slices.Contains(failed, s.Network) {
+			failed = append(failed, s.Name)
+		}
+	}
+	for _, name := range j.w.Setup.withBound(failed...) {
+		delete(j.starts, name)
+	}
+	if _, passes := j.starts["app"]; j.w.Check && !passes {
+		j.starts = nil
 	}
 }
 
@@ -45,9 +98,6 @@ func (j *judge) checkLease(d *device) {
 func (j *judge) checkStart(d *device, s *slot) {
 	plain := j.plain.slot(s.Name)
 	j.jobDone = j.jobDone && !s.Job
-	if s.broken && !j.tried[s.Name] {
-		j.mayMove = true
-	}
 	switch {
 	case s.image.version < j.floor[s.Name] && j.w.cluster.meant == nil:
 		j.w.fail("edgeraft starts %s below its floor", s.Name)
@@ -147,12 +197,15 @@ func (j *judge) compare(states States) {
 	if w.cluster.cut || w.cluster.Halted {
 		return
 	}
+	j.checkHome()
+	j.countRestarts()
 	for _, s := range j.plain.slots {
 		switch state := states[s.Name]; {
 		case s.Job:
 		case !wanted(s) && state != Down:
 			w.fail("%s runs, and is down on the plain device", s.Name)
 		case !wanted(s) || state == Failing:
+		case state == Down && w.home.slot(s.Name).unplugged:
 		case state == Down:
 			j.excuse(s)
 		case state != strconv.Itoa(s.image.version):
@@ -160,6 +213,8 @@ func (j *judge) compare(states States) {
 		}
 	}
 	if w.home.gate {
+		serves := !states.failing() && w.home.super.plan.Status.Standing == reconcile.Serving
+		j.commanded = j.commanded && !serves
 		j.copied = maps.Clone(j.floor)
 		j.mayMove = j.mayMove && slices.ContainsFunc(w.home.slots, w.home.doomed)
 		for _, s := range w.home.slots {
@@ -173,6 +228,10 @@ func (j *judge) compare(states States) {
 			}
 		}
 	}
+}
+
+func (j *judge) awaitsJob(s *slot) bool {
+	return slices.ContainsFunc(s.DependsOn, func(need reconcile.Need) bool { return need.Until == reconcile.Completed })
 }
 
 // excuse demands an exception for a part that is down, and runs on the plain device.
@@ -190,8 +249,8 @@ func (j *judge) excuse(s *slot) {
 		actual := j.w.home.slot(name)
 		hasSucceeded := !plain.halted && plain.start != 0
 		switch {
-		case actual.broken && name != s.Name:
-			j.use(heldBack)
+		case actual.broken && name != s.Name && j.awaitsJob(s):
+			j.use(unfinished)
 		case actual.runs():
 			continue
 		case j.tooOld(plain):

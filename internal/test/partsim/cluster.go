@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/lease"
 	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 )
@@ -20,6 +21,7 @@ var errNoQuorum = errors.New("no quorum")
 // cluster has the definition and the lock.
 type cluster struct {
 	reconcile.Cluster
+	way       service.Spec // only the fields by which the service comes home
 	meant     []string
 	cut       bool
 	holder    *device
@@ -44,6 +46,8 @@ func (w *world) acquire(d *device, priority string) lease.Acquired {
 	switch {
 	case c.cut:
 		return lease.Acquired{Reply: lease.Reply{Err: errNoQuorum}}
+	case priority == "claim" && w.holds(w.home) && d != w.home && c.successor == nil:
+		c.successor = d
 	case d == c.successor:
 		from = c.freeAt
 	case priority == "failed":

@@ -15,12 +15,14 @@ const (
 // device is a host with edgeraft.
 type device struct {
 	*host
-	w        *world
-	index    int
-	off      bool
-	boots    int
-	bootedAt time.Duration
-	super    *supervisor // or nil
+	w     *world
+	index int
+	off   bool
+	// rebooting says that it goes off as soon as its supervisor has ended.
+	rebooting bool
+	boots     int
+	bootedAt  time.Duration
+	super     *supervisor // or nil
 
 	accepted         int // the version in the accepted files
 	acceptedSettings int
@@ -79,6 +81,10 @@ func (d *device) killSupervisor() {
 		}
 	}
 	d.dropSupervisor()
+	if d.rebooting {
+		d.cutPower(rebootTime)
+		return
+	}
 	d.supervise()
 }
 
@@ -95,6 +101,7 @@ func (d *device) cutPower(lasts time.Duration) {
 	}
 	d.dropSupervisor()
 	d.off = true
+	d.rebooting = false
 	d.boots++
 	d.stored = d.card
 	d.clear()
@@ -163,7 +170,7 @@ func (d *device) retries(s *slot) bool {
 	}
 	between := d == d.w.home && !d.gate
 	if between && d.couldRun() {
-		return true
+		return d.super.plan.Memory.Notes[s.Name].Hold == ""
 	}
 	why := d.super.plan.Why[s.Name]
 	return why == reconcile.Crashed || why == reconcile.Underway
@@ -183,10 +190,17 @@ func (d *device) states() States {
 
 // recovers reports whether only time is needed for a change.
 func (d *device) recovers() bool {
-	if d.super == nil || d.super.out {
+	if d.super == nil || d.super.out || d.super.awaitsReturn() {
 		return true
 	}
-	return slices.ContainsFunc(d.slots, func(s *slot) bool { return d.retries(s) && !d.doomed(s) })
+	var doomed []string
+	for _, s := range d.slots {
+		if d.doomed(s) || (s.Job && !d.gate) { // a job only runs for the others
+			doomed = append(doomed, s.Name)
+		}
+	}
+	restless := d.setup.withBound(doomed...)
+	return slices.ContainsFunc(d.slots, func(s *slot) bool { return d.retries(s) && !slices.Contains(restless, s.Name) })
 }
 
 func (d *device) leaves() bool { return d.super != nil && d.super.role == reconcile.Leaving }

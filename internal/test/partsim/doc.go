@@ -11,7 +11,8 @@
 //	+300ms docker compose start db
 //	reconnect => app=1 db=1
 //
-// The first line names one of Setups, and may add --on-stop wait and --freeze. A step begins when all has settled, or
+// The first line names one of Setups, and may add --on-stop wait, --freeze and --check.
+// A step begins when all has settled, or
 // else after the given time. A command also waits for the one before it. After "=>" come the states of the parts on the
 // last holder, once the step has settled: a version, "down", "frozen" or "failing". Each step happens on the last holder.
 //
@@ -35,6 +36,9 @@
 //	fetch                          the standbys get the accepted files and their images
 //	edit                           changes a file of the data
 //	break|repair PART              on this device, the program fails soon after each start
+//	ruin PART                      the same on all devices, and it ends
+//	unplug|plug PART               on this device, its container lacks a device file
+//	reboot                         of the last holder, in order
 //
 // The faults:
 //

@@ -16,6 +16,7 @@ var (
 	errNoContainer = errors.New("no such container")
 	errNoImage     = errors.New("no such image")
 	errRefused     = errors.New("the gate is closed")
+	errNoDevice    = errors.New("no such device file")
 	errDependency  = errors.New("a dependency has failed")
 )
 
@@ -109,6 +110,11 @@ func (h *host) startContainer(s *slot, by actor) error {
 	case !s.exists():
 		return errNoContainer
 	case s.runs():
+	case s.unplugged && by == edgeraft:
+		s.state = reconcile.Refused
+		s.start = h.next()
+		h.changed()
+		return errNoDevice
 	case s.loose || h.gate:
 		h.run(s, by)
 	default:

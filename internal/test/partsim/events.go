@@ -7,12 +7,16 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/lease"
 	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 )
 
 // faults has the events that do not wait for the owner.
 var faults = []string{"outage", "reconnect", "power cut", "failover", "kill supervisor", "restart supervisor", "restart dockerd", "stall dockerd", "crash"}
+
+// failures has the events that only concern the parts which they name.
+var failures = []string{"crash", "break", "repair", "ruin", "unplug", "plug"}
 
 // events has the steps that are no commands for Docker or systemd.
 var events = map[string]func(w *world, args []string){
@@ -26,6 +30,10 @@ var events = map[string]func(w *world, args []string){
 	"stall dockerd":      bare((*world).stallDocker),
 	"crash":              forParts(func(w *world, s *slot) { w.home.end(s, reconcile.Killed) }),
 
+	"reboot":        bare((*world).reboot),
+	"unplug":        forParts(func(w *world, s *slot) { w.setUnplugged(s, true) }),
+	"plug":          forParts(func(w *world, s *slot) { w.setUnplugged(s, false) }),
+	"ruin":          forParts((*world).ruin),
 	"break":         forParts(func(w *world, s *slot) { w.judge.setBroken(s, true) }),
 	"repair":        forParts(func(w *world, s *slot) { w.judge.setBroken(s, false) }),
 	"version":       (*world).setVersion,
@@ -114,6 +122,28 @@ func (w *world) restartDocker() {
 	})
 }
 
+func (w *world) setUnplugged(s *slot, unplugged bool) {
+	if w.Setup.Units {
+		return
+	}
+	s.unplugged = unplugged
+	w.judge.setBroken(s, unplugged)
+	if unplugged {
+		w.home.end(s, reconcile.Failure)
+		w.judge.mayMove = w.judge.mayMove || len(w.Setup.Parts) == 1
+	}
+	w.announce()
+}
+
+// ruin breaks a part on all devices, as does a host that it needs and that is off.
+func (w *world) ruin(s *slot) {
+	for _, d := range w.devices {
+		d.slot(s.Name).broken = true
+	}
+	w.judge.setBroken(s, true)
+	w.home.end(s, reconcile.Failure)
+}
+
 func (w *world) setVersion(args []string) {
 	version, err := strconv.Atoi(strings.Join(args, " "))
 	if err != nil {
@@ -170,6 +200,8 @@ func (w *world) serviceRestart() {
 		return
 	}
 	w.cluster.Order++
+	service.OrderStart(&w.cluster.way)
+	w.judge.overruleAbsences()
 	w.judge.startAll()
 }
 
@@ -207,6 +239,9 @@ func (w *world) standby() *device {
 func (w *world) serviceMove() {
 	if w.holds(w.home) {
 		w.cluster.successor = w.standby()
+		if to := w.cluster.successor; to != nil {
+			w.place(to)
+		}
 		w.judge.mayMove = true
 	}
 }

@@ -11,18 +11,19 @@ var Exceptions = []Exception{moved, handedOver, heldBack, outdated, hooked, unfi
 
 var (
 	moved = Exception{"A new holder",
-		"After a failover or a move, all parts start, with the files and images of the new holder. Your stops do not move along."}
+		"After a failover or a move, all parts start, with the files and images of the new holder. Your stops do not move along, but they count again when the service returns after a reboot."}
 	handedOver = Exception{"A stopped unit",
 		"Without `--on-stop wait`, `systemctl stop` moves the service to a standby, where all its units start."}
 	heldBack = Exception{"Dependents",
-		"A part that has ended stays down while a part that it needs waits for you or keeps failing. It follows when that part runs again."}
+		"A part that has ended stays down while a part that it needs waits for you. It follows when that part runs again."}
 	outdated = Exception{"Older images",
 		"edgeraft does not start an image that is older than one that has used the data. The part waits for you, or the project starts with the newer image. " +
 			"If the accepted files name the older image, the whole service may stop or move."}
 	hooked = Exception{"Hooks",
 		"If the tag of a part with a `pre_start` hook has moved, the project follows its tags at its next start."}
 	unfinished = Exception{"Migrations",
-		"A one-off container runs again when the whole service starts. If a migration fails or is killed, the parts that need it wait for `docker compose up -d`."}
+		"A one-off container runs again when the whole service starts, once the parts that it needs work. " +
+			"If a migration fails or is killed, the parts that need it wait for `docker compose up -d`."}
 	edited = Exception{"Changed files",
 		"If you change the data of a Compose project while the service is down, its parts wait for you."}
 	recreated = Exception{"Recreated containers",

@@ -49,8 +49,11 @@ var (
 		"version NEW; docker compose pull; " + up + " --no-deps app",
 		"configure; " + up + " PART; configure; " + up + " --no-deps SERVER; restart supervisor",
 		"accept older images; version NEW; " + oneOff + " JOB; restart supervisor",
+		"unplug SERVER; plug SERVER", "unplug SERVER; power cut; plug SERVER",
+		"docker compose stop SERVER; reboot", "docker compose down; edit; reboot; " + up, "version NEW; docker compose pull; reboot",
 	}
-	modelUnits = []string{"apt upgrade PART"}
+	modelUnits = []string{"apt upgrade PART", "systemctl stop PART; edit; reboot"}
+	modelAny   = []string{"reboot", "reboot; reboot", "reboot; edgeraft service move", "ruin SERVER; repair SERVER", "break SERVER; crash SERVER"}
 	orders     = []string{"edgeraft service stop; edit; edgeraft service start", "edgeraft service restart", "edgeraft service move"}
 
 	randomFaults = []string{"outage", "outage", "outage", "power cut", "failover", "kill supervisor", "restart supervisor", "restart dockerd", "crash PART", "crash PART"}
@@ -74,6 +77,7 @@ func generate(random *rand.Rand, calm bool, steps int) History {
 	g.History = History{Setup: pick(g, Setups), Waits: g.IntN(3) > 0, Freeze: g.IntN(3) == 0}
 	if !calm {
 		g.Setup = pick(g, allSetups)
+		g.Check = g.IntN(3) == 0 && slices.Contains(g.Setup.names(), "app")
 	}
 	kinds := [][]string{projectCommands, projectCommands, projectCommands, projectRecipes, projectRecipes, projectRecipes, orders}
 	if g.Setup.Units {
@@ -81,15 +85,17 @@ func generate(random *rand.Rand, calm bool, steps int) History {
 	}
 	switch {
 	case calm:
-	case g.IntN(50) == 0: // nobody is at home
-		steps = 0
-		part := g.fill("SERVER")
-		g.add("break " + part)
-		g.add("crash " + part)
+	case g.IntN(20) == 0: // nobody is at home
+		steps = 1
+		kinds = [][]string{{"break SERVER; crash SERVER", "ruin SERVER", "unplug SERVER"}}
+		if !g.Setup.Units && g.IntN(2) == 0 {
+			g.add(up)
+			steps++
+		}
 	case g.Setup.Units:
-		kinds = append(kinds, modelUnits)
+		kinds = append(kinds, modelUnits, modelAny)
 	default:
-		kinds = append(slices.Repeat(kinds, 2), modelProject, modelProject)
+		kinds = append(slices.Repeat(kinds, 2), modelProject, modelProject, modelProject, modelAny, modelAny)
 		if len(g.Setup.Parts) == 1 {
 			kinds = append(kinds, []string{"forbid freezing; outage; " + up})
 		}
@@ -212,6 +218,9 @@ func simpler(h History) (all []History) {
 	}
 	if h.Freeze {
 		vary(func(h *History) { h.Freeze = false })
+	}
+	if h.Check {
+		vary(func(h *History) { h.Check = false })
 	}
 	if !h.Waits {
 		vary(func(h *History) { h.Waits = true })

@@ -13,6 +13,7 @@ import (
 type History struct {
 	Setup         Setup
 	Waits, Freeze bool
+	Check         bool // it passes while the program of the part "app" works
 	Steps         []Step
 }
 
@@ -63,6 +64,9 @@ func (h History) String() string {
 	if h.Freeze {
 		lines[0] += " freeze"
 	}
+	if h.Check {
+		lines[0] += " check"
+	}
 	for _, s := range h.Steps {
 		lines = append(lines, s.String())
 	}
@@ -93,11 +97,12 @@ func Parse(text string) (h History, err error) {
 }
 
 func (h *History) parseSetup(line string) error {
+	line, h.Check = strings.CutSuffix(line, " check")
 	line, h.Freeze = strings.CutSuffix(line, " freeze")
 	line, h.Waits = strings.CutSuffix(line, " wait")
 	i := slices.IndexFunc(allSetups, func(s Setup) bool { return line == "setup "+s.Name })
 	if i < 0 {
-		return fmt.Errorf("%q names no setup; write setup NAME [wait] [freeze]", line)
+		return fmt.Errorf("%q names no setup; write setup NAME [wait] [freeze] [check]", line)
 	}
 	h.Setup = allSetups[i]
 	return nil

@@ -1,6 +1,7 @@
 package partsim
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 	"time"
@@ -50,6 +51,7 @@ type slot struct {
 	recreations int // by a person
 	succeeded   int // the highest version with which it has exited with 0
 	broken      bool
+	unplugged   bool // it lacks its device file, and counts as broken
 	wasSeen     bool // with a container, by a supervisor
 	aborted     bool // its last run has failed, and not through the fence
 	instance
@@ -117,6 +119,21 @@ func (h *host) doomed(s *slot) bool {
 	}
 	survived := s.warm && s.runs()
 	return s.broken && !survived
+}
+
+var errUnhealthy = errors.New("app does not answer")
+
+// check is the --check of a History.
+func (h *host) check() error {
+	if !h.passes() {
+		return errUnhealthy
+	}
+	return nil
+}
+
+func (h *host) passes() bool {
+	app := h.slot("app")
+	return h.works(app) && !h.doomed(app)
 }
 
 // run starts the program of a part.

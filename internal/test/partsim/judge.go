@@ -22,11 +22,14 @@ type judge struct {
 	botched   bool            // a migration that a person has started has failed
 	jobDone   bool            // when the service last settled, and no job has started since
 	passed    bool            // a person has started a newer app after the success of its job
-	commanded bool            // the owner has done more than break a part
+	commanded bool            // the owner has typed a command since the service last settled without a failure
 	fresh     bool            // no part has started since a new holder or an order
 	follows   bool            // the containers that edgeraft renews may take the images of their tags
 	mayMove   bool
-	crossed   bool // a person has made or started a container before edgeraft had made them all
+	absences  []*absence // the first reboot first
+	// starts has the last start of each part that worked when the service last settled, while only parts have failed since.
+	starts  map[string]int
+	crossed bool // a person has made or started a container before edgeraft had made them all
 }
 
 func (j *judge) begin(w *world) {
@@ -121,6 +124,7 @@ func (j *judge) hold(s *slot) {
 }
 
 func (j *judge) halted() {
+	j.overruleAbsences()
 	for _, s := range j.plain.slots {
 		j.hold(s)
 	}
@@ -129,9 +133,16 @@ func (j *judge) halted() {
 // took follows the beginning of each run.
 func (j *judge) took(d *device) {
 	if d == j.w.home {
+		for _, a := range j.absences {
+			a.waits = a.waits && d.rebooting
+		}
 		return
 	}
-	caused := j.mayMove || j.unfit()
+	if slices.ContainsFunc(j.absences, func(a *absence) bool { return a.waits && a.device != d }) {
+		j.w.fail("the service starts on another device, although it waits for the owner")
+	}
+	away := j.absenceOf(d)
+	caused := j.mayMove || j.unfit() || away != nil
 	if !caused && !j.lostImage() {
 		j.w.fail("the service has moved without a cause")
 	}
@@ -141,24 +152,36 @@ func (j *judge) took(d *device) {
 	j.w.owner.unseen = nil
 	j.floor = maps.Clone(j.copied)
 	clear(j.tried)
+	if away != nil {
+		j.returned(away)
+		return
+	}
 	j.startAll()
 }
 
 func (j *judge) booted(d *device) {
-	if d != j.w.home || j.w.cluster.Halted {
-		return
+	if a := j.absenceOf(d); a != nil && a.plain != nil {
+		j.boot(a.plain)
 	}
-	for _, s := range j.plain.slots {
+	stopped := j.w.cluster.Halted && !d.card.Waking
+	if d == j.w.home && !stopped {
+		j.boot(j.plain)
+	}
+}
+
+func (j *judge) boot(plain *host) {
+	for _, s := range plain.slots {
 		hasRun := s.Restart == "always" && s.start != 0
 		returns := hasRun && !s.edited
-		if returns || d.setup.Units {
-			j.plain.run(s, policy)
+		if returns || plain.setup.Units {
+			plain.run(s, policy)
 		}
 	}
 }
 
 func (j *judge) setBroken(s *slot, broken bool) {
 	s.broken = broken
+	s.unplugged = s.unplugged && broken
 	j.plain.slot(s.Name).broken = broken
 	delete(j.tried, s.Name)
 }

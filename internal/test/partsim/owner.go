@@ -79,7 +79,7 @@ type owner struct {
 	unseen []*typing // have ended since the last look
 }
 
-func (o *owner) ready() bool { return len(o.queue) == 0 && !o.w.home.off }
+func (o *owner) ready() bool { return len(o.queue) == 0 && !o.w.home.off && !o.w.home.rebooting }
 
 func (o *owner) enter(step Step) {
 	names := slices.DeleteFunc(slices.Clone(step.Args), func(word string) bool { return word == noDeps })

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/lease"
 	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 	"github.com/edgeraft/edgeraft/raft"
@@ -58,6 +59,10 @@ func (s *supervisor) quit() {
 	s.look()
 	s.w.owner.blind(s.device, false)
 	s.dropSupervisor()
+	if s.rebooting {
+		s.cutPower(rebootTime)
+		return
+	}
 	s.supervise()
 }
 
@@ -120,6 +125,8 @@ func (s *supervisor) command(a lease.Action) {
 		s.shift(reconcile.Holding, reconcile.Paused)
 	case lease.Resume:
 		s.open(reconcile.Paused, a.Term)
+	case lease.Report:
+		s.reported = a.State
 	case lease.Finish:
 		s.machine = nil
 		if s.wake(); s.quits {
@@ -131,7 +138,7 @@ func (s *supervisor) command(a lease.Action) {
 func (s *supervisor) request(a lease.Action) {
 	switch a := a.(type) {
 	case lease.Survey:
-		s.reply(min(duration(a.Wait), pollTime), func() lease.Event { return lease.Surveyed{NoData: s.unfit()} })
+		s.reply(min(duration(a.Wait), pollTime), func() lease.Event { return lease.Surveyed{NoData: s.unfit(), Preferred: s.preference()} })
 	case lease.Acquire:
 		s.reply(callTime, func() lease.Event { return s.w.acquire(s.device, a.Priority) })
 	case lease.ShowOwner:
@@ -172,12 +179,24 @@ func (s *supervisor) unfit() error {
 	switch {
 	case s.dockerDown:
 		return errNoDocker
+	case service.ReservedElsewhere(s.w.cluster.way, s.id()):
+		return errReserved
 	case s.plan.Early:
 		return nil
+	case s.lacksDevice():
+		return errNoDevice
 	case s.plan.Kept == nil && s.lacksTag():
 		return errNoImage
 	}
 	return s.plan.Unfit
+}
+
+// lacksDevice lets the last holder run the parts that have their device files.
+func (s *supervisor) lacksDevice() bool {
+	if s.plan.Memory.Turn != 0 {
+		return !slices.ContainsFunc(s.slots, func(p *slot) bool { return !p.unplugged })
+	}
+	return slices.ContainsFunc(s.slots, func(p *slot) bool { return p.unplugged })
 }
 
 func (s *supervisor) shift(from, to reconcile.Role) {

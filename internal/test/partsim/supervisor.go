@@ -29,6 +29,7 @@ type supervisor struct {
 	preparing  bool // a Prepare has no answer yet
 	progress   lease.Progressed
 	quits, out bool
+	reported   string // the state in the last report of the machine
 
 	plan      reconcile.Plan
 	woken     bool
@@ -113,6 +114,7 @@ func (s *supervisor) look() {
 		s.after(copyTime, s.wake)
 	}
 	s.annex()
+	s.noteArrival()
 	for _, a := range slices.Clone(s.busy) {
 		if slices.ContainsFunc(s.plan.Cancel, func(c reconcile.Action) bool { return c.Verb == a.Verb }) {
 			a.task.end(errDropped)
@@ -178,8 +180,8 @@ func (s *supervisor) act(planned reconcile.Action) {
 
 var (
 	roleNames  = []string{"down", "preparing", "holding", "paused", "leaving"}
-	verbNames  = []string{"Start", "Restart", "Stop", "Publish", "Wake", "Confine", "Complete", "Renew", "Upgrade"}
-	stateNames = []string{"unknown", "absent", "created", "refused", "ended", "interrupted", "stopped", "changing", "stopping", "unhealthy", "up", "idle"}
+	verbNames  = []string{"Start", "Restart", "Stop", "Publish", "Wake", "Check", "Confine", "Complete", "Renew", "Upgrade"}
+	stateNames = []string{"unknown", "absent", "created", "refused", "ended", "interrupted", "stopped", "changing", "stopping", "unhealthy", "stranded", "up", "idle"}
 )
 
 func (s *supervisor) trace(f reconcile.Facts) {

@@ -17,7 +17,7 @@ const (
 	quietTime   = 25 * time.Second
 	settleLimit = 10 * time.Minute
 	// loopTime is enough for a crash loop to move a service.
-	loopTime = 3 * time.Minute
+	loopTime = 5 * time.Minute
 )
 
 // Options change a Run.
@@ -78,8 +78,11 @@ func Run(h History, o Options) Outcome {
 	}
 	w.reconnect()
 	if w.settle().failing() {
+		moves := w.Used[moved.Name]
 		w.pass(loopTime)
-		w.judge.checkLoop(w.settle())
+		if states := w.settle(); w.Used[moved.Name] == moves {
+			w.judge.checkLoop(states)
+		}
 	}
 	return w.Outcome
 }
@@ -96,7 +99,7 @@ func (w *world) take(step Step) {
 	event := events[step.Verb]
 	if !slices.Contains(faults, step.Verb) {
 		w.awaitOwner()
-		w.judge.commanded = w.judge.commanded || step.Verb != "break"
+		w.judge.commanded = w.judge.commanded || !slices.Contains(failures, step.Verb)
 	}
 	w.pass(step.After)
 	step.Expect = nil
@@ -106,6 +109,11 @@ func (w *world) take(step Step) {
 		w.owner.enter(step)
 	} else {
 		event(w, step.Args)
+	}
+	if slices.Contains(failures, step.Verb) {
+		w.judge.excuseRestarts(step.Args)
+	} else {
+		w.judge.starts = nil
 	}
 }
 

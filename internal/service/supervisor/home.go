@@ -1,0 +1,68 @@
+package supervisor
+
+import (
+	"context"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+	"github.com/edgeraft/edgeraft/internal/service/replication"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
+)
+
+// leaveTimeout fits into the time that systemd gives a supervisor for its stop.
+const leaveTimeout = 3 * time.Second
+
+// returns implements runner.Options.Returns.
+func (s *supervisor) returns() bool {
+	order := s.order.Load()
+	return order != nil && order.Spec != nil && service.Returns(*order.Spec, order.Device)
+}
+
+// noteRest tells a person's stop from that of a shutdown, in which systemd stops the units beside their supervisor.
+func (s *supervisor) noteRest(ctx context.Context, before, now *round) {
+	if now.Resting != before.Resting {
+		s.rested.Store(now.Resting && !replication.ShutsDown(ctx))
+	}
+}
+
+// noteLeaving tells the cluster that the holder shuts down, before another device can get the lock.
+func (s *supervisor) noteLeaving(ctx context.Context) {
+	f := s.facts()
+	if !f.holds || f.order == nil || f.order.Drained {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
+	defer cancel()
+	if !f.shutsDown() && !replication.ShutsDown(ctx) {
+		return
+	}
+	waits := s.rested.Load() && s.keeper.latest.Load().Attended
+	for {
+		err := redefine(ctx, s.agent, s.name, func(spec *service.Spec) bool { return service.Leave(spec, f.order.Device, waits) })
+		if err == nil {
+			return
+		}
+		if client.Code(err) != api.CodeCompareFailed && !clock.Sleep(ctx, retryPause) {
+			logf("the service leaves this device as after a power cut, because the cluster has not heard of the shutdown: %v", err)
+			return
+		}
+	}
+}
+
+// noteArrivals ends the way back of a service that runs here.
+func (s *supervisor) noteArrivals(ctx context.Context) {
+	s.keeper.await(ctx, func(decided *round) bool {
+		order := s.order.Load()
+		if decided.facts.Role != reconcile.Holding || order == nil || order.Spec == nil {
+			return false
+		}
+		arrive := func(spec *service.Spec) bool { return service.Arrive(spec, order.Device) }
+		if !order.Shutdown && arrive(new(*order.Spec)) {
+			_ = redefine(ctx, s.agent, s.name, arrive) // the next round tries again
+		}
+		return false
+	})
+}
