@@ -26,6 +26,13 @@ func TestOrdinaryKeysPass(t *testing.T) {
 	}
 }
 
+func TestUmaskAndAliasSwitchPass(t *testing.T) {
+	p := projectOfText(t, `{"services":{"app":{"umask":18,"networks":{"lan":{"use_service_name_alias":false}}}}}`)
+	if err := p.Unfenced(nil).Refusal(); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestOneRefusalNamesAllOtherKeys(t *testing.T) {
 	p := projectOfText(t, `{"jobs":{"a":null},"x-a":1,"networks":{"provider":{"ipam":{"config":[{"lease":0}]}}},"services":{
 		"x-app":{"pre_start":[{}],"x-b":1,"unset":null,"empty":{},"post_start":[{"image":"a"},{"image":"b"}]},

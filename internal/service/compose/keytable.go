@@ -1,7 +1,8 @@
 package compose
 
-// The tables cover the schema of compose-go 2.15, which Compose 5.5 uses. A place is the path of an object in the
-// resolved configuration. In it, "*" stands for a name that the user chooses, and a list stands for its items.
+// The tables cover the schema of compose-go 2.15, which Compose 5.5 uses, and umask and use_service_name_alias of 2.18.
+// A place is the path of an object in the resolved configuration. In it, "*" stands for a name that the user chooses,
+// and a list stands for its items.
 
 // fencedKeys has the keys with which Compose starts no process outside the control group of a part's container.
 // A key that is no place itself is not looked into. It has a plain value, or only names that the user chooses,
@@ -20,8 +21,8 @@ var fencedKeys = map[string]string{
 		label_file labels links logging mac_address mem_limit mem_reservation mem_swappiness memswap_limit network_mode
 		networks oom_kill_disable oom_score_adj pid pids_limit platform ports post_start pre_stop privileged profiles
 		pull_policy pull_refresh_after read_only restart runtime scale secrets security_opt shm_size stdin_open
-		stop_grace_period stop_signal storage_opt sysctls tmpfs tty ulimits use_api_socket user userns_mode uts volumes
-		volumes_from working_dir`,
+		stop_grace_period stop_signal storage_opt sysctls tmpfs tty ulimits umask use_api_socket user userns_mode uts
+		volumes volumes_from working_dir`,
 
 	"services.*.blkio_config":                   "device_read_bps device_read_iops device_write_bps device_write_iops weight weight_device",
 	"services.*.blkio_config.device_read_bps":   "path rate",
@@ -48,7 +49,7 @@ var fencedKeys = map[string]string{
 	"services.*.healthcheck":     "disable interval retries start_interval start_period test timeout",
 	"services.*.logging":         "driver options",
 	"services.*.networks":        "*",
-	"services.*.networks.*":      "aliases driver_opts gw_priority interface_name ipv4_address ipv6_address link_local_ips mac_address priority",
+	"services.*.networks.*":      "aliases driver_opts gw_priority interface_name ipv4_address ipv6_address link_local_ips mac_address priority use_service_name_alias",
 	"services.*.ports":           "app_protocol host_ip mode name protocol published target",
 	"services.*.post_start":      execKeys,
 	"services.*.pre_stop":        execKeys,
