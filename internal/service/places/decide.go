@@ -209,10 +209,13 @@ func judgeFolder(p Place, moving []string) (Verdict, string) {
 // one, unless the service declares it.
 func (p Place) Proven() bool { return p.Files > 0 || p.Clues&(Mounted|State) != 0 }
 
-// Lost reports whether the place has data that was written after a time, and does not follow.
+// Lost reports whether the place has data that does not follow. A folder that a container may write has data as soon as
+// it has a file. Any other place may be configuration, so it counts only if it was written after a time.
 func (d Decision) Lost(since time.Time) bool {
 	data := d.Verdict == Take || d.Verdict == Ask || d.Verdict == Strands
-	return data && d.Changed.After(since) && !transientTarget(d.Target)
+	filledMount := d.Clues&Mounted != 0 && d.Kind == Folder && !d.Changed.IsZero()
+	written := filledMount || d.Changed.After(since)
+	return data && written && !transientTarget(d.Target)
 }
 
 // folderWith returns the one of folders that has p, or "".

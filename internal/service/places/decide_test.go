@@ -87,6 +87,26 @@ func TestDecideTakesEachFolderOnce(t *testing.T) {
 	}
 }
 
+func TestFilesInAMountedFolderAreLostAtAnyAge(t *testing.T) {
+	added := time.Unix(1000, 0)
+	old := Content{Files: 1, Changed: added.Add(-time.Hour)}
+	for name, c := range map[string]struct {
+		Decision
+		want bool
+	}{
+		"a bind mount":        {Decision{Verdict: Take, Place: Place{Clues: Mounted, Kind: Folder, Content: old}}, true},
+		"an anonymous volume": {Decision{Verdict: Strands, Place: Place{Clues: Mounted, Kind: Folder, Content: old}}, true},
+		"an empty mount":      {Decision{Verdict: Take, Place: Place{Clues: Mounted, Kind: Folder}}, false},
+		"a read-only mount":   {Decision{Verdict: Stays, Place: Place{Clues: Mounted, Kind: Folder, Content: old}}, false},
+		"a mounted file":      {Decision{Verdict: Strands, Place: Place{Clues: Mounted, Kind: File, Content: old}}, false},
+		"a folder of a unit":  {Decision{Verdict: Take, Place: Place{Clues: Owned, Kind: Folder, Content: old}}, false},
+	} {
+		if got := c.Lost(added); got != c.want {
+			t.Errorf("%s counts as lost data: %t", name, got)
+		}
+	}
+}
+
 func TestLost(t *testing.T) {
 	added := time.Unix(1000, 0)
 	later := Content{Changed: added.Add(time.Second)}

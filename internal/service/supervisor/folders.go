@@ -66,7 +66,7 @@ func (i *inspector) watchData(ctx context.Context, spec service.Spec) {
 	}
 }
 
-// lookAtPlaces finds the data that is newer than the last `service add` and stays behind, and the links into the folders.
+// lookAtPlaces finds the data that stays behind, and the links into the folders.
 func (i *inspector) lookAtPlaces(ctx context.Context, spec service.Spec) error {
 	added, err := os.Stat(service.AcceptedFile(i.name))
 	if err != nil {
@@ -100,7 +100,7 @@ func lostData(spec service.Spec, lost []places.Decision) []api.ServiceWarning {
 		if service.Meant(spec, d.Label()) || service.Meant(spec, d.Newest) {
 			continue
 		}
-		text := fmt.Sprintf("data in %s stays behind at a failover, and has changed", d.Label())
+		text := fmt.Sprintf("data in %s stays behind at a failover", d.Label())
 		next := format.Command("sudo edgeraft service add %s --data %s"+onStopAdvice(spec)+"   or, if that is meant: --accept %s", spec.Name, d.Label(), d.Label())
 		if d.Verdict == places.Strands {
 			text += "; " + d.Why
