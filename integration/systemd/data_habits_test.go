@@ -102,7 +102,8 @@ func TestOwnerChangesData(t *testing.T) {
 			t.Fatalf("%+v", edited)
 		}
 		two.Says("echo 2 >>/srv/card/notes/list")
-		command, _, _ := strings.Cut(strings.TrimPrefix(edited.Next, "sudo "), "   (")
+		_, offer, _ := strings.Cut(edited.Detail, "`sudo ")
+		command, _, _ := strings.Cut(offer, "`")
 		two.Says("edgeraft service move notes device-3")
 		s.Holder("notes", three, one, two)
 		t.Log(one.Says(command + " --yes"))

@@ -104,9 +104,8 @@ func (v view) losses(name string, supervised bool) (all []api.ServiceWarning) {
 		all = append(all, api.ServiceWarning{
 			Code:  api.WarningDataEdited,
 			Cause: api.WarningDataEdited, Subject: p.Edit,
-			Text: fmt.Sprintf("an edit of %s was replaced by the data of the holder; restore it, or dismiss it with `%s`",
-				format.Printable(p.Edit), format.Command("sudo edgeraft data drop %s --id %d", name, id)),
-			Next: format.Command("sudo edgeraft data restore %s --id %d", name, id),
+			Text: fmt.Sprintf("a change on this device was replaced by the data of the holder. %s. Affected: %s", restoreOffer(name, id), format.Printable(p.Edit)),
+			Next: dropAdvice(name, id),
 		})
 	}
 	if number := v.swappedState(); number != 0 {
@@ -114,9 +113,8 @@ func (v view) losses(name string, supervised bool) (all []api.ServiceWarning) {
 		all = append(all, api.ServiceWarning{
 			Code:  api.WarningDataLost,
 			Cause: api.CauseFolderReplaced,
-			Text: fmt.Sprintf("a folder was replaced, and edgeraft has undone that. Restore state %d only to give up the old data for it, or else drop it. %s",
-				id, affected),
-			Next: format.Command("sudo edgeraft data restore %s --id %d", name, id),
+			Text:  fmt.Sprintf("a folder was replaced, and edgeraft has undone that. %s. %s", restoreOffer(name, id), affected),
+			Next:  dropAdvice(name, id),
 		})
 	}
 	if number := v.missedState(); number != 0 {
@@ -130,6 +128,18 @@ func (v view) losses(name string, supervised bool) (all []api.ServiceWarning) {
 		})
 	}
 	return all
+}
+
+// dropAdvice is the next step for files that have changed outside of the service. The files do not tell a person's edit from
+// a viewer's checkpoint or the writes of a stray container, and a restore of those would give up newer data for nothing.
+func dropAdvice(name string, id uint64) string {
+	return format.Command("sudo edgeraft data drop %s --id %d   unless you need that change", name, id)
+}
+
+// restoreOffer names the other way, with its cost.
+func restoreOffer(name string, id uint64) string {
+	restore := format.Command("sudo edgeraft data restore %s --id %d", name, id)
+	return "If you have made that change, `" + restore + "` brings it back in place of newer data"
 }
 
 func period(from, to time.Time) string {

@@ -101,8 +101,8 @@ var online = []entry{
 		"a failover [has lost changes](docs/reference/data-rules.md#which-copy-starts) that a device had; or edgeraft has undone the " +
 			"replacement or emptying of a folder; or [an earlier release has missed a write](docs/operate/upgrading.md#from-04)"},
 	{"data_edited", api.LevelLook, ofCluster, warnings(api.WarningDataEdited),
-		"the holder's data has replaced [an edit on another device](docs/reference/data-rules.md#looking-at-a-standby). `data restore` or " +
-			"`data drop` ends the finding"},
+		"the holder's data has replaced [a change on another device](docs/reference/data-rules.md#looking-at-a-standby). `data drop` ends " +
+			"the finding, and so does `data restore` if the change was your edit"},
 	{"data_choice", api.LevelLook, ofCluster, warnings(api.WarningDataChoice),
 		"a standby has [more data](docs/reference/data-rules.md#the-first-start) than the service"},
 	{"data_stuck", api.LevelLook, ofCluster, warnings(api.WarningDataStuck),

@@ -29,7 +29,7 @@ var kindsOfCodes = map[string]warningKind{
 	api.WarningDataLeftOut:  {title: "DEVICE does not copy everything of SERVICE."},
 	api.WarningDataLost:     {title: "SERVICE runs without changes that DEVICE had."},
 	api.WarningDataUnsent:   {title: "A failover of SERVICE has lost the last seconds on DEVICE."},
-	api.WarningDataEdited:   {title: "An edit of the data of SERVICE on DEVICE was replaced."},
+	api.WarningDataEdited:   {title: "A change to the data of SERVICE on DEVICE was replaced."},
 	api.WarningDataVolatile: {title: "The data of SERVICE lies in memory on DEVICE."},
 	api.WarningNoPacketGate: {title: "DEVICE has no packet gate for SERVICE.", extent: wholeDevice, next: "sudo edgeraft doctor"},
 }
