@@ -60,6 +60,83 @@ func TestFailedMountLeadsToFailover(t *testing.T) {
 	}
 }
 
+func TestProgramMayMakeItsRenamedFolderAnew(t *testing.T) {
+	for name, delay := range map[string]time.Duration{"after seconds": 5 * time.Second, "after more than the allowed loss": 5 * time.Minute} {
+		t.Run(name, func(t *testing.T) {
+			scene(t, setup{devices: 2}, ledger, func(w *world, a, _ *device) {
+				run := w.judge.last
+				good := run.state
+				w.suspend(a)
+				w.sleep(3 * time.Second)
+				w.moveAside(a)
+				a.editedAt = time.Now()
+				w.resume(a)
+				w.sleep(delay)
+				if w.judge.last != run || !a.runs() {
+					w.fail("the program was moved")
+				}
+				if delay > time.Minute {
+					w.expectWarning(a, api.WarningDataStuck)
+					if w.devices[1].ready() {
+						w.fail("the standby counts as current, although it gets no snapshot")
+					}
+				}
+				w.must(os.Mkdir(a.folder, 0o755))
+				w.provide(a, map[string]int{"fresh": 10})
+				w.meant(a)
+				w.settle()
+				w.wayTo(good, good.names()...)
+				w.expectEverywhere(w.judge.last.state)
+			})
+		})
+	}
+}
+
+func TestStartWithoutAMountPointLeadsToFailover(t *testing.T) {
+	for name, mount := range map[string]func(*world, *device){
+		"disk": (*world).mountEmptyDisk,
+		"bind mount": func(w *world, a *device) {
+			w.must(os.Mkdir(a.folder+".real", 0o755))
+			w.must(unix.Mount(a.folder+".real", a.folder, "", unix.MS_BIND, ""))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simulate(t, setup{devices: 2}, func(w *world) {
+				a := w.devices[0]
+				mount(w, a)
+				w.provide(a, ledger)
+				w.found()
+				w.settle()
+				w.suspend(a)
+				w.sleep(3 * time.Second)
+				w.must(unix.Unmount(a.folder, unix.MNT_DETACH))
+				w.must(os.Remove(a.folder))
+				a.editedAt = time.Now()
+				w.resume(a)
+				w.awaitRun(w.devices[1]) // the judge checks the state
+			})
+		})
+	}
+}
+
+func TestRenameIsUndoneIfTheHolderEndsWithoutTheFolder(t *testing.T) {
+	for name, end := range map[string]func(*device){"power cut": (*device).cutPower, "drain": func(a *device) { a.hinder(drained) }} {
+		t.Run(name, func(t *testing.T) {
+			scene(t, setup{devices: 2}, ledger, func(w *world, a, b *device) {
+				w.suspend(a)
+				w.sleep(3 * time.Second)
+				w.moveAside(a)
+				a.editedAt = time.Now()
+				w.resume(a)
+				w.sleep(3 * time.Second)
+				end(a)
+				w.awaitRun(b) // the judge checks the state
+			})
+		})
+	}
+}
+
 func TestStartOnEmptyDiskCountsOnlyOnRequest(t *testing.T) {
 	stop := func(w *world, a *device) {
 		w.suspend(a)

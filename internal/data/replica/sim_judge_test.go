@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -241,7 +242,8 @@ func (w *world) judgeStop(d *device, why string) {
 		w.judge.likeFsck = true
 	}
 	s, err := readFolder(d.folder, nil)
-	if d.tripped() {
+	removedByHand := errors.Is(err, fs.ErrNotExist) && d.editedAt.After(w.judge.last.began)
+	if d.tripped() || removedByHand {
 		return
 	}
 	if err != nil {

@@ -3,17 +3,20 @@ package replica
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io/fs"
 	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 // While a person has stopped the program, its folders may be missing, empty or half copied. The standbys then stay at the
 // program's last version. What the folders have at the next start becomes the next version, even if that is nothing.
-// Only a folder that is missing or has lost its disk leads to a failover.
+// Only a folder that has lost its disk or its mount leads to a failover.
 
 // suspension is what a tenure knows of such a stop.
 type suspension struct {
@@ -59,7 +62,7 @@ func (t *tenure) nextVersion(ctx context.Context) (capture.Version, error) {
 			return v, nil
 		}
 		if !errors.Is(err, capture.ErrWithheld) && !stopped() {
-			return v, err
+			return v, t.excuseRemoval(err)
 		}
 	}
 	if !t.suspension.held() && now != AwaitsPerson {
@@ -72,6 +75,17 @@ func (t *tenure) nextVersion(ctx context.Context) (capture.Version, error) {
 		return capture.Version{}, errNoRecentVersion
 	}
 	return t.source.Repeat()
+}
+
+// excuseRemoval gives a running program time to make a folder that a person has removed. The last version must not be
+// repeated meanwhile, because the program may write to its other folders.
+func (t *tenure) excuseRemoval(err error) error {
+	missing, named := errors.AsType[*fs.PathError](err)
+	if !named || !errors.Is(err, store.ErrRemoved) {
+		return err
+	}
+	t.endSuspension()
+	return fmt.Errorf("the program has started without a folder; make it anew, or put it back: %s", format.Printable(missing.Path))
 }
 
 // noteLastStop asks for a person's stop that no capture has met yet, at the end of the tenure.

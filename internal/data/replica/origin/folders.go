@@ -82,6 +82,11 @@ func (s State) LostFolder(marks []Mark) string {
 	return ""
 }
 
+// AllInPlace reports whether empty folders with these marks would all be on the disks and mounts of the state.
+func (s State) AllInPlace(places []Mark) bool {
+	return !slices.ContainsFunc(s.Folders, func(old Mark) bool { return s.fateOf(old, places, true) != folderEmptied })
+}
+
 // SameExclude reports whether these are the patterns of the state.
 func (s State) SameExclude(patterns []string) bool {
 	return slices.EqualFunc(s.Exclude, patterns, func(a, b string) bool { return AsInJSON(a) == AsInJSON(b) })

@@ -82,6 +82,29 @@ func TestMarkOfAReleaseGoesByTheInode(t *testing.T) {
 	}
 }
 
+func TestMissingFolderIsInPlaceOnlyOnItsOwnDiskAndMount(t *testing.T) {
+	const dir = "/mnt/usb/data"
+	plain := Mark{Path: dir, Mount: "/mnt/usb", Disk: "usb", Inode: 7, Filled: true}
+	onUSB := Mark{Path: dir, Mount: "/mnt/usb", Disk: "usb"}
+	for name, c := range map[string]struct {
+		old, place Mark
+		want       bool
+	}{
+		"renamed":              {plain, onUSB, true},
+		"its disk is gone":     {plain, Mark{Path: dir, Mount: "/", Disk: "card"}, false},
+		"another disk":         {plain, Mark{Path: dir, Mount: "/mnt/usb", Disk: "new"}, false},
+		"its parent is gone":   {plain, Mark{Path: dir, Mount: "/mnt/usb"}, false},
+		"it was a mount point": {Mark{Path: dir, Mount: dir, Disk: "usb", Inode: 2}, onUSB, false},
+		"it was a bind mount":  {usb, onUSB, false},
+		"a mark of a release":  {Mark{Path: dir, Mount: "/mnt/usb", Inode: 7}, onUSB, false},
+	} {
+		s := State{Folders: []Mark{{Path: "/etc/app", Mount: "/", Disk: "card", Inode: 3}, c.old}}
+		if got := s.AllInPlace([]Mark{{Path: "/etc/app", Mount: "/", Disk: "card"}, c.place}); got != c.want {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
+}
+
 func TestFateOfFolder(t *testing.T) {
 	old := usb
 	for name, c := range map[string]struct {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -47,6 +49,9 @@ func (s *Store) verifyMarks(ctx context.Context) error {
 // ErrVacant means that a folder was missing, not mounted, or empty on another disk when the program started.
 var ErrVacant = errors.New("a folder of the data was empty or not mounted when the program started")
 
+// ErrRemoved accompanies ErrVacant if a folder is missing although no disk or mount is. The program may yet make it.
+var ErrRemoved = errors.New("its disk is still there")
+
 // Restart is a start of the program after a stop by a person.
 type Restart struct {
 	At time.Time
@@ -61,6 +66,9 @@ func (s *Store) Rebind(ctx context.Context, start Restart) error {
 		return s.folders.InPlace() // the program may have the earlier folder open
 	}
 	present, err := tree.Open(s.Layout)
+	if errors.Is(err, fs.ErrNotExist) && s.state.AllInPlace(placesOf(s.Layout.Dirs)) {
+		err = fmt.Errorf("%w; %w", err, ErrRemoved)
+	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrVacant, err)
 	}
@@ -124,12 +132,28 @@ func marksOf(folders *tree.Folders) (marks []origin.Mark, err error) {
 		}
 		filled, err := folders.Filled(root)
 		// What cannot be listed is not empty. A walk reports the error where it matters.
-		marks = append(marks, origin.Mark{
-			Path: origin.AsInJSON(dir), Mount: origin.AsInJSON(tree.MountOf(dir)), Bind: origin.AsInJSON(tree.BindOf(dir)), Disk: tree.DiskOf(dir),
-			Inode: e.Stamp.Inode, Filled: filled || err != nil,
-		})
+		mark := placeOf(dir)
+		mark.Inode = e.Stamp.Inode
+		mark.Filled = filled || err != nil
+		marks = append(marks, mark)
 	}
 	return marks, nil
+}
+
+// placeOf returns the mark of an empty new folder at a path. A missing folder would be made on the disk of its parent.
+func placeOf(dir string) origin.Mark {
+	at := dir
+	if _, err := os.Lstat(dir); errors.Is(err, fs.ErrNotExist) {
+		at = filepath.Dir(dir)
+	}
+	return origin.Mark{Path: origin.AsInJSON(dir), Mount: origin.AsInJSON(tree.MountOf(at)), Bind: origin.AsInJSON(tree.BindOf(at)), Disk: tree.DiskOf(at)}
+}
+
+func placesOf(dirs []string) (places []origin.Mark) {
+	for _, dir := range dirs {
+		places = append(places, placeOf(dir))
+	}
+	return places
 }
 
 // Filled reports whether any folder has a file.
