@@ -22,6 +22,7 @@ type relay struct {
 	dir     string
 	now     time.Time
 	holder  string
+	asker   string
 	devices map[string]*reference // those that are on
 }
 
@@ -38,7 +39,7 @@ func (c *relay) boot(device, unit string) {
 }
 
 func (c *relay) Data(context.Context, string, string) (api.DataSet, error) {
-	return api.DataSet{Device: "asker", Holder: c.holder}, nil
+	return api.DataSet{Device: c.asker, Holder: c.holder}, nil
 }
 
 func (c *relay) Members(context.Context) (api.Members, error) {
@@ -62,6 +63,7 @@ func (c *relay) inspect(after time.Duration, device, version, state string) stri
 	c.now = c.now.Add(after)
 	r := c.devices[device]
 	if device != c.holder {
+		c.asker = device
 		r.fetch(c.t.Context())
 	}
 	if err := r.note(c.now, redis(version), state, len(r.compare(redis(version))) == 0); err != nil {

@@ -12,10 +12,10 @@ const searchLimit = 3000
 
 // luckySeeds only saves time: the search for a fact that few histories need begins there.
 var luckySeeds = map[string]uint64{
-	"Cluster.Halted": 53, "Facts.Added": 47, "Facts.Barred": 250, "Facts.Boot": 190, "Facts.Busy": 47, "Facts.Chosen": 105,
-	"Facts.Edited": 23, "Facts.HasData": 22, "Facts.HasProcess": 78, "Facts.Meant": 55, "Facts.Mixed": 12553, "Facts.OneOffs": 211,
-	"Facts.PackagesChanging": 39, "Facts.Settled": 945, "Facts.Successor": 195, "Part.Container": 83, "Part.Hooked": 22, "Part.Policy": 303,
-	"Part.Pulls": 126, "Part.Signalled": 4039, "Part.Takes": 41,
+	"Cluster.Returns": 119, "Facts.Added": 118, "Facts.Barred": 250, "Facts.Commands": 25, "Facts.Edited": 24, "Facts.HasCheck": 127,
+	"Facts.HasProcess": 59, "Facts.Healthy": 793, "Facts.Meant": 452, "Facts.Mixed": 318, "Facts.OneOffs": 308, "Facts.PackagesChanging": 58,
+	"Facts.Settled": 81, "Facts.Successor": 32, "Part.Container": 25, "Part.Hooked": 75, "Part.Policy": 105, "Part.Pulls": 155,
+	"Part.Signalled": 264, "Part.Takes": 22,
 }
 
 func hiders() map[string]func(*reconcile.Facts) {
