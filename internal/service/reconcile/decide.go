@@ -164,6 +164,7 @@ func (d *decision) leave() {
 func (d *decision) conclude() {
 	d.plan.Kept, d.plan.Unfit = d.chooseImages()
 	d.plan.Attended = d.some(d.awaitsPerson)
+	d.plan.Dormant = d.plan.Attended && !d.some(d.comes)
 	d.plan.Resting = d.resting()
 	notes := map[string]Note{}
 	if d.some(isUnknown) { // its replicas are not among the parts

@@ -25,6 +25,7 @@ type Plan struct {
 	Why      map[string]Reason
 	Status   Status
 	Attended bool // a part waits for a person
+	Dormant  bool // no other part runs meanwhile, or will start
 	Resting  bool // a person has stopped so much that a run needs no data
 	Changing bool // a part starts or may do so at any moment, so a freeze would block systemd
 

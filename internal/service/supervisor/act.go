@@ -42,7 +42,7 @@ func (d *device) follow(ctx context.Context, r round) (again bool) {
 }
 
 func (d *device) announce(ctx context.Context, before, now *round) {
-	d.noteRest(ctx, before, now)
+	d.noteDormancy(ctx, before, now)
 	if now.Early {
 		d.hurry.Wake()
 	}

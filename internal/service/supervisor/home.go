@@ -21,10 +21,10 @@ func (s *supervisor) returns() bool {
 	return order != nil && order.Spec != nil && service.Returns(*order.Spec, order.Device)
 }
 
-// noteRest tells a person's stop from that of a shutdown, in which systemd stops the units beside their supervisor.
-func (s *supervisor) noteRest(ctx context.Context, before, now *round) {
-	if now.Resting != before.Resting {
-		s.rested.Store(now.Resting && !replication.ShutsDown(ctx))
+// noteDormancy tells a person's stop from that of a shutdown, in which systemd stops the units beside their supervisor.
+func (s *supervisor) noteDormancy(ctx context.Context, before, now *round) {
+	if now.Dormant != before.Dormant {
+		s.dormant.Store(now.Dormant && !replication.ShutsDown(ctx))
 	}
 }
 
@@ -39,7 +39,7 @@ func (s *supervisor) noteLeaving(ctx context.Context) {
 	if !f.shutsDown() && !replication.ShutsDown(ctx) {
 		return
 	}
-	waits := s.rested.Load() && s.keeper.latest.Load().Attended
+	waits := s.dormant.Load()
 	for {
 		err := redefine(ctx, s.agent, s.name, func(spec *service.Spec) bool { return service.Leave(spec, f.order.Device, waits) })
 		if err == nil {

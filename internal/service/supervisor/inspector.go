@@ -107,6 +107,7 @@ func (i *inspector) inspect(ctx context.Context) (settled bool) {
 	o := i.observe(ctx, i.files)
 	o.profile.Jobs = i.tendDependents(ctx)
 	i.reference.redefine(i.acceptedSpec())
+	i.reference.follow(i.order.Load())
 	o.problem = cmp.Or(decided.unconfined(), o.problem, o.lacksDevice(i.ranLast()), i.yield(ctx))
 	o.address = i.tendAddress(ctx)
 	// A new standby is not ready before it has asked. Any other does not wait for a holder that may be dead.

@@ -81,6 +81,8 @@ type reference struct {
 	holder string           // ID of the holder, if it has answered the last question
 	self   string           // ID of this device
 	ran    bool             // the service has run here since this device became the model
+	// returns says that the service is to come back to this device after a reboot, and standsIn that it is to go to another one.
+	returns, standsIn bool
 	// before has the model before this device, and the profile with which this device has replaced it.
 	before struct{ device, revision string }
 	stored struct {
@@ -114,6 +116,14 @@ func openReference(agent profileAgent, spec service.Spec, path, provenPath strin
 
 // recall tells a new supervisor whether this device has held the service last, as it has before a reboot.
 func (r *reference) recall(heldLast bool) { r.ran = heldLast && r.theirs == nil }
+
+// follow takes the way home from an order.
+func (r *reference) follow(order *api.ServiceOrder) {
+	if order != nil && order.Spec != nil {
+		r.returns = service.Returns(*order.Spec, order.Device)
+		r.standsIn = len(order.Spec.ReturnsTo) > 0 && !r.returns
+	}
+}
 
 func definitionOf(spec service.Spec) string {
 	return strings.Join(spec.Units, " ") + "/" + spec.ComposeSum
@@ -186,11 +196,13 @@ func (r *reference) fetch(ctx context.Context) (changed bool) {
 // isAhead reports whether a difference from the reference is a setting with which this device has last run the
 // service, or a later one. The device does not go last for that.
 func (r *reference) isAhead(d profile.Difference) bool {
-	if r.theirs == nil || r.theirs.Former == "" {
+	switch setting := d.Weight == profile.Unequal && !d.Program; {
+	case r.theirs == nil || !setting:
 		return false
+	case r.returns && r.theirs.Untouched: // no date tells of a file that was removed here
+		return true
 	}
-	setting := d.Weight == profile.Unequal && !d.Program
-	return d.Change || (setting && r.theirs.Untouched)
+	return d.Change && r.theirs.Former != ""
 }
 
 // leftBehind warns if the service has left this device without a change that a person has made here. differences
@@ -199,7 +211,7 @@ func (r *reference) leftBehind(differences profile.Differences) []api.ServiceWar
 	if r.theirs == nil || r.theirs.Former == "" {
 		return nil
 	}
-	i := slices.IndexFunc(differences, r.isAhead)
+	i := slices.IndexFunc(differences, func(d profile.Difference) bool { return d.Change })
 	if i < 0 {
 		r.theirs.Former = "" // later changes are those of a standby
 		r.stored.revision = ""
@@ -277,7 +289,12 @@ func (r *reference) note(now time.Time, own profile.Profile, state string, equal
 		r.stored.revision = ""
 		r.stored.at = time.Time{}
 	}
-	r.ran = r.theirs == nil && (r.ran || state == api.ServiceRunning)
+	switch {
+	case r.theirs != nil:
+		r.ran = false
+	case state == api.ServiceRunning: // what a stand-in has had all along is no change
+		r.ran = !r.standsIn || own.Revision() != r.before.revision
+	}
 	r.offer(own, state, ran >= soundAfter)
 	if r.theirs == nil && r.tooLarge.Load() {
 		return errTooLarge

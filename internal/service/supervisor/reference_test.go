@@ -220,21 +220,32 @@ func TestFormerHolderTellsOfItsChange(t *testing.T) {
 	c.expect(warns("kitchen", edited), "[]")
 }
 
+func withFurtherFile() profile.Profile {
+	p := redis("8")
+	p.Parts[0].Settings = append(p.Parts[0].Settings, profile.Setting{Name: "/etc/redis.d/more.conf"})
+	return p
+}
+
+func (c *relay) awaits(home ...string) {
+	for name, r := range c.devices {
+		r.follow(&api.ServiceOrder{Device: name, Spec: &service.Spec{ReturnsTo: home}})
+	}
+}
+
 func TestLastHolderDoesNotGoLastForItsOwnSettings(t *testing.T) {
 	bare := redis("8")
 	bare.Parts[0].Settings = nil
-	extended := redis("8")
-	extended.Parts[0].Settings = append(extended.Parts[0].Settings, profile.Setting{Name: "/etc/redis.d/more.conf"})
 	for what, x := range map[string]struct {
-		own               profile.Profile
-		heldLast, touched bool
-		ahead             bool
+		own                         profile.Profile
+		heldLast, rebooted, touched bool
+		ahead                       bool
 	}{
-		"a further file":                   {own: extended, heldLast: true, ahead: true},
-		"a removed file":                   {own: bare, heldLast: true, ahead: true},
-		"a file that the holder has added": {own: bare, heldLast: true, touched: true},
-		"an older program":                 {own: redis("7"), heldLast: true},
-		"a device that has never held it":  {own: extended},
+		"a further file":                   {own: withFurtherFile(), heldLast: true, ahead: true},
+		"a removed file":                   {own: bare, heldLast: true, rebooted: true, ahead: true},
+		"a missing file after a move":      {own: bare, heldLast: true},
+		"a file that the holder has added": {own: bare, heldLast: true, rebooted: true, touched: true},
+		"an older program":                 {own: redis("7"), heldLast: true, rebooted: true},
+		"a device that has never held it":  {own: withFurtherFile()},
 	} {
 		c := newRelay(t)
 		c.runWell("kitchen", "8")
@@ -246,10 +257,29 @@ func TestLastHolderDoesNotGoLastForItsOwnSettings(t *testing.T) {
 		c.boot("kitchen", "redis.service")
 		r := c.devices["kitchen"]
 		r.recall(x.heldLast)
+		if x.rebooted {
+			c.awaits("kitchen")
+		}
 		c.inspect(0, "kitchen", "8", api.ProgramStandby)
-		found := r.compare(x.own)
-		if len(found) == 0 || slices.ContainsFunc(found, r.isAhead) != x.ahead || (len(r.leftBehind(found)) > 0) != x.ahead {
+		if found := r.compare(x.own); len(found) == 0 || slices.ContainsFunc(found, r.isAhead) != x.ahead {
 			t.Errorf("%s: the differences are %+v", what, found)
 		}
+	}
+}
+
+func TestStandInHasNoChangeToOffer(t *testing.T) {
+	c := newRelay(t)
+	c.runWell("kitchen", "8")
+	c.inspect(0, "attic", "8", api.ProgramStandby)
+	c.awaits("kitchen")
+	c.runWell("attic", "8")
+	c.awaits()
+	c.runWell("kitchen", "8")
+	for range 2 { // the first question goes to the holder before
+		c.inspect(0, "attic", "8", api.ProgramStandby)
+	}
+	r := c.devices["attic"]
+	if found := r.compare(withFurtherFile()); len(found) == 0 || slices.ContainsFunc(found, r.isAhead) || r.leftBehind(found) != nil {
+		t.Errorf("the differences are %+v", found)
 	}
 }

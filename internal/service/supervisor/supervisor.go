@@ -63,7 +63,7 @@ type supervisor struct {
 	addressLack atomic.Pointer[error]
 	successor   atomic.Uint64 // as in reconcile.Facts
 	ending      atomic.Bool   // no further run will begin
-	rested      atomic.Bool   // reconcile.Plan.Resting has begun before any shutdown
+	dormant     atomic.Bool   // reconcile.Plan.Dormant has begun before any shutdown
 
 	order     atomic.Pointer[api.ServiceOrder] // nil before the first answer of the cluster
 	inspected atomic.Pointer[readiness]        // nil before the first inspection

@@ -28,7 +28,7 @@ func (w *world) reboot() {
 	}
 	heard := w.holds(d) && !w.cluster.cut && !w.cluster.Halted
 	if heard {
-		service.Leave(&w.cluster.way, d.id(), d.super.plan.Resting && d.super.plan.Attended)
+		service.Leave(&w.cluster.way, d.id(), d.super.plan.Dormant)
 		w.announce()
 	}
 	w.judge.shutsDown(d, heard)
@@ -76,7 +76,7 @@ func (j *judge) shutsDown(d *device, heard bool) {
 		return
 	}
 	atRest := len(j.w.owner.unseen) == 0 && d.gate && !slices.ContainsFunc(d.slots, (*slot).runs)
-	stopped := !slices.ContainsFunc(j.plain.slots, func(s *slot) bool { return wanted(s) || s.edited })
+	stopped := !slices.ContainsFunc(j.plain.slots, wanted)
 	stays := j.w.Waits || !d.setup.Units
 	j.forgetAbsence(d)
 	j.absences = append(j.absences, &absence{device: d, plain: j.plain, waits: atRest && stopped && stays})
