@@ -10,7 +10,7 @@ var partsUnits = map[string]string{
 	"db":  "ExecStart=/bin/sleep 100001\nRestart=always\n",
 	"app": "ExecStart=/bin/sh -c 'echo >>/srv/parts/app-tries; test -e /srv/parts/db-up && exec sleep 100002'\nRestart=always\n",
 
-	"shop":  "ExecStart=/bin/sleep 100012\n",
+	"shop":  "ExecStart=/bin/sh -c 'test ! -e /srv/parts/closed && exec sleep 100012'\n",
 	"stats": "ExecStart=/bin/sh -c 'test ! -e /srv/parts/broken && exec sleep 100013; echo >>/srv/parts/crashes; exit 1'\n",
 
 	"broker": "ExecStart=/bin/sleep 100003\n",
@@ -79,7 +79,8 @@ func TestParts(t *testing.T) {
 	s.OnAll("chmod +x /etc/init.d/meter && cp /bin/sleep /usr/local/bin/meter && cp /bin/sleep /usr/local/bin/lazy && systemctl daemon-reload")
 	s.step("histories of the simulator", s.fixedHistories)
 	s.step("a unit that waits by ending", s.waitingUnit)
-	s.step("a crash loop without a standby", s.enduredLoop)
+	s.step("a crash loop of one unit, and then of all", s.enduredLoop)
+	s.step("a crash loop that fails the check", s.checkedLoop)
 	s.step("containers", s.containersAlone)
 	s.step("a container that cannot start", s.enduredStart)
 	s.step("a unit that needs another service", s.dependentUnits)
@@ -140,20 +141,32 @@ func (s *Site) waitingUnit() {
 
 func (s *Site) enduredLoop() {
 	one, two := s.Machines[0], s.Machines[1]
-	const shop = "pgrep --full --exact '/bin/sleep 100012'"
+	const shop = "pgrep --full --exact 'sleep 100012'"
 	one.Says("edgeraft service add store --unit shop --unit stats")
-	first := one.Says(shop)
-	one.Says("touch /srv/parts/broken && systemctl kill stats")
-	one.Soon(shop+" | grep -vx "+first, "") // the one restart of the whole service
-	one.keeps(shop, func() {
-		one.Says(": >/srv/parts/crashes")
-		one.Soon("test $(wc -l </srv/parts/crashes) -gt 7", "") // the first run has ended after 7 at most
-	})
-	one.Says("edgeraft service status store", "failing on device-1")
 	two.Says("edgeraft service add store")
+	s.Holder("store", one, two)
+	one.keeps(shop, func() {
+		one.Says("touch /srv/parts/broken && systemctl kill stats")
+		one.Soon("test $(wc -l </srv/parts/crashes) -gt 7", "") // seven ends at most make a crash loop
+	})
+	one.Says("edgeraft service status store", "failing on device-1", "device-2: ready")
+	one.Says("touch /srv/parts/closed && systemctl kill shop")
 	s.Holder("store", two)
 	one.Says("edgeraft service remove store")
 	two.Says("edgeraft service remove store")
+}
+
+// The check says which unit matters, so the service moves although the other one works.
+func (s *Site) checkedLoop() {
+	one := s.Machines[0]
+	two := s.Machines[1]
+	one.Says(`rm /srv/parts/broken /srv/parts/closed && edgeraft service add till --unit shop --unit stats --check 'pgrep --full --exact "sleep 100013"'`)
+	two.Says("edgeraft service add till")
+	s.Holder("till", one, two)
+	one.Says("touch /srv/parts/broken && systemctl kill stats")
+	s.Holder("till", two)
+	one.Says("edgeraft service remove till")
+	two.Says("edgeraft service remove till")
 }
 
 func (s *Site) containersAlone() {

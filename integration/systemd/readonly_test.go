@@ -38,8 +38,8 @@ func TestReadOnlyRoot(t *testing.T) {
 	prepared[0].Says("edgeraft service add mosquitto --data /var/lib/mosquitto", "runs here")
 	s.On(s.Machines[1:], "edgeraft service add mosquitto")
 	s.Holder("mosquitto")
-	s.rebootReadOnly(careless)
-	s.rebootReadOnly(prepared...)
+	// The holder reboots last. A standby that rebooted with the service would take it back during a later step.
+	s.rebootReadOnly(careless, prepared[1], prepared[0])
 
 	s.step("only the third device is named", func() {
 		s.Holder("mosquitto")
