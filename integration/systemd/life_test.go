@@ -149,15 +149,29 @@ func (m *Machine) awaitAdvice(name, command string) {
 	})
 }
 
-// One container of a project fails, and the others keep their processes.
+// One container of a project fails, and the others keep their processes. A service with a check moves instead.
 func TestWorkingPartsKeepRunning(t *testing.T) {
 	t.Parallel()
 	h := newHome(t)
 	h.startsNowhere(h.standbys, func() {
+		h.step("add", h.addTill)
 		h.step("the coordinator is off", h.coordinatorIsOff)
+		// The check gets two minutes after each start, which pass during the next step.
+		h.holder.Says("touch /srv/parts/broken && systemctl kill stats")
 		h.step("the stick is pulled", h.stickIsPulled)
+		h.step("a check fails beside a unit that works", func() { h.Holder("till", h.standbys...) })
 		h.step("a boot without the stick", h.bootWithoutStick)
 	})
+}
+
+// addTill adds a service of two units, whose check says that stats is the one that matters.
+func (h *home) addTill() {
+	for _, m := range h.Machines {
+		m.writeUnits(map[string]string{"shop.service": "[Service]\n" + partsUnits["shop"], "stats.service": "[Service]\n" + partsUnits["stats"]})
+	}
+	h.holder.Says(`mkdir /srv/parts && edgeraft service add till --unit shop --unit stats --check 'pgrep --full --exact "sleep 100013"'`)
+	h.On(h.standbys, "edgeraft service add till")
+	h.awaitAtHome("till")
 }
 
 // Both standbys are ready, so the service could move.
@@ -276,7 +290,7 @@ func (h *home) rebootAfterChange() {
 	m := h.holder
 	m.Says("echo 'maxmemory " + newLimit + "' >>/etc/redis/redis.conf && systemctl restart redis-server")
 	for _, standby := range h.standbys {
-		m.Soon("edgeraft service status redis-server; true", standby.Name()+": ready, but goes last")
+		m.Soon("edgeraft service status redis-server | grep "+standby.Name(), "but goes last")
 	}
 	m.Says(inHome + "docker compose stop mosquitto")
 	m.Soon("edgeraft service status home; true", "the container mosquitto was stopped")

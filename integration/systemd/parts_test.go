@@ -80,7 +80,6 @@ func TestParts(t *testing.T) {
 	s.step("histories of the simulator", s.fixedHistories)
 	s.step("a unit that waits by ending", s.waitingUnit)
 	s.step("a crash loop of one unit, and then of all", s.enduredLoop)
-	s.step("a crash loop that fails the check", s.checkedLoop)
 	s.step("containers", s.containersAlone)
 	s.step("a container that cannot start", s.enduredStart)
 	s.step("a unit that needs another service", s.dependentUnits)
@@ -154,19 +153,6 @@ func (s *Site) enduredLoop() {
 	s.Holder("store", two)
 	one.Says("edgeraft service remove store")
 	two.Says("edgeraft service remove store")
-}
-
-// The check says which unit matters, so the service moves although the other one works.
-func (s *Site) checkedLoop() {
-	one := s.Machines[0]
-	two := s.Machines[1]
-	one.Says(`rm /srv/parts/broken /srv/parts/closed && edgeraft service add till --unit shop --unit stats --check 'pgrep --full --exact "sleep 100013"'`)
-	two.Says("edgeraft service add till")
-	s.Holder("till", one, two)
-	one.Says("touch /srv/parts/broken && systemctl kill stats")
-	s.Holder("till", two)
-	one.Says("edgeraft service remove till")
-	two.Says("edgeraft service remove till")
 }
 
 func (s *Site) containersAlone() {
