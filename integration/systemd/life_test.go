@@ -28,7 +28,7 @@ services:
       - |
         trap 'exit 0' TERM
         echo >>/var/log/home/homeassistant.starts
-        cp /config/configuration.yaml /tmp/loaded
+        cp /config/configuration.yaml /dev/shm/loaded
         while sleep 1; do echo >>/var/log/home/homeassistant.beats; done
   mosquitto:
     <<: *part
@@ -304,6 +304,9 @@ func (h *home) rebootAfterChange() {
 
 	h.awaitAtHome("redis-server")
 	m.Soon(redisLimit+" && redis-cli get door", newLimit+"\naway")
+	// The older file of a device that has only stood in is no change to bring back.
+	m.Soon("edgeraft service status redis-server | grep -c 'but goes last'", "2")
+	m.Says("! edgeraft status --json | grep 'service move redis-server device-[23]'")
 	h.awaitAtHome("album")
 	m.Soon(runningParts, "<homeassistant zigbee2mqtt>")
 	m.Soon("edgeraft service status home; true", "the container mosquitto")
@@ -323,7 +326,7 @@ func (h *home) awaitExport(name, file, text string) {
 
 func (h *home) editAtHome() {
 	h.holder.Says(inHome + "echo edited >config/configuration.yaml && docker compose restart homeassistant")
-	h.holder.Soon("docker exec home-homeassistant-1 cat /tmp/loaded", "edited")
+	h.holder.Soon("docker exec home-homeassistant-1 cat /dev/shm/loaded", "edited")
 	h.awaitExport("home", "config/configuration.yaml", "edited")
 	h.awaitAtHome("home")
 }
@@ -365,7 +368,7 @@ func (h *home) rebootDuringRestore() {
 		h.awaitAtHome("home")
 		h.awaitAtHome("album")
 	})
-	m.Soon("docker exec home-homeassistant-1 cat /tmp/loaded /config/logins", "restored\nann")
+	m.Soon("docker exec home-homeassistant-1 cat /dev/shm/loaded /config/logins", "restored\nann")
 	m.Says("docker exec album-app-1 cat /data/photo", "restored")
 	h.awaitExport("home", "config/configuration.yaml", "restored")
 	h.awaitExport("home", "config/logins", "ann")
