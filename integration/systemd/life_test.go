@@ -337,7 +337,7 @@ func (h *home) nightlyBackup() {
 		h.holder.awaitNotes("zigbee2mqtt.beats", 1)
 		h.awaitAtHome("home")
 	})
-	h.holder.Says("tar xzOf /root/backup.tgz config/configuration.yaml config/history", "edited\naway")
+	h.holder.Says("tar xzOf /root/backup.tgz config/configuration.yaml config/history", "edited", "away")
 	h.expectNothingToRestore("home")
 }
 
