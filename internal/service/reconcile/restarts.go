@@ -117,8 +117,9 @@ func (d *decision) hangs(p *part) bool {
 // be at fault, so the part runs on, as it does under Docker.
 func (d *decision) neverHealthy(p *part) bool {
 	h := p.note.history
-	sinceStart := p.State == Unhealthy && h.upSince == 0 && h.due == 0
-	return sinceStart && p.Work != Awaited && !d.inGrace(p)
+	neverUp := h.upSince == 0 && h.due == 0
+	runsOn := p.State == Unhealthy && p.Work != Awaited
+	return neverUp && runsOn && !d.inGrace(p)
 }
 
 func (d *decision) tendNeverHealthy(p *part) {
@@ -172,6 +173,7 @@ func (d *decision) works(p *part) bool {
 	return true
 }
 
+// keepsFailing also counts the ends that are excused.
 func keepsFailing(p *part) bool { return broken(p) || p.note.history.ends > restartsAlone }
 
 // broken reports whether a part keeps failing, while the service stays here.

@@ -78,7 +78,7 @@ func (o Options) inCluster(ctx context.Context) api.Service {
 // preference returns an error if the preferred device is not exactly one member.
 func (o Options) preference(ctx context.Context) (lease.Preference, error) {
 	// A person who has stopped a part on the holder may be in the middle of a restore.
-	if o.Returns != nil && o.Returns() && !service.AwaitsPerson(o.inCluster(ctx)) {
+	if returns := o.Returns != nil && o.Returns(); returns && !service.AwaitsPerson(o.inCluster(ctx)) {
 		return lease.Here, nil
 	}
 	if o.Prefer == "" {

@@ -2,10 +2,12 @@ package supervisor
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 	"github.com/edgeraft/edgeraft/internal/service/replication"
@@ -21,6 +23,25 @@ func (s *supervisor) returns() bool {
 	return order != nil && order.Spec != nil && service.Returns(*order.Spec, order.Device)
 }
 
+// reservation returns an error if the service is reserved for another device.
+func reservation(order api.ServiceOrder) error {
+	if order.Spec == nil || !service.ReservedElsewhere(*order.Spec, order.Device) {
+		return nil
+	}
+	err := fmt.Errorf("its holder was shut down while it waited for you to start it; to start it without that device, "+
+		"on the files as they were left, type: sudo edgeraft service start %s", order.Spec.Name)
+	return reason.With(api.CauseReserved, "", err)
+}
+
+// checkReservation asks the agent, because the lock may get here before the order does.
+func (s *supervisor) checkReservation(ctx context.Context) error {
+	order, err := s.agent.Service(ctx, s.name, "")
+	if err != nil {
+		return fmt.Errorf("read the definition: %w", err)
+	}
+	return reservation(order)
+}
+
 // noteDormancy tells a person's stop from that of a shutdown, in which systemd stops the units beside their supervisor.
 func (s *supervisor) noteDormancy(ctx context.Context, before, now *round) {
 	if now.Dormant != before.Dormant {
@@ -31,7 +52,8 @@ func (s *supervisor) noteDormancy(ctx context.Context, before, now *round) {
 // noteLeaving tells the cluster that the holder shuts down, before another device can get the lock.
 func (s *supervisor) noteLeaving(ctx context.Context) {
 	f := s.facts()
-	if !f.holds || f.order == nil || f.order.Drained {
+	serves := f.holds && f.order != nil
+	if !serves || f.order.Drained {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
@@ -56,7 +78,8 @@ func (s *supervisor) noteLeaving(ctx context.Context) {
 func (s *supervisor) noteArrivals(ctx context.Context) {
 	s.keeper.await(ctx, func(decided *round) bool {
 		order := s.order.Load()
-		if decided.facts.Role != reconcile.Holding || order == nil || order.Spec == nil {
+		defined := order != nil && order.Spec != nil
+		if !defined || decided.facts.Role != reconcile.Holding {
 			return false
 		}
 		arrive := func(spec *service.Spec) bool { return service.Arrive(spec, order.Device) }

@@ -53,7 +53,7 @@ func (f facts) plan() plan {
 	spec := f.spec()
 	// A service that runs is better than none, so a holder goes on although it could not take over.
 	runs := f.survivor != nil || (f.holds && f.order != nil)
-	keeps := f.pinned != nil || (runs && (f.order == nil || !(f.order.Drained || f.order.Shutdown)))
+	keeps := f.pinned != nil || (runs && !f.mustLeave())
 	err := f.notReady()
 	switch {
 	case err != nil && (spec == nil || spec.Stopped || !keeps):
@@ -62,6 +62,13 @@ func (f facts) plan() plan {
 		return plan{}
 	}
 	return competing(*spec)
+}
+
+func (f facts) mustLeave() bool {
+	if f.order == nil {
+		return false
+	}
+	return f.order.Drained || f.order.Shutdown || reservation(*f.order) != nil
 }
 
 func competing(spec service.Spec) plan {
@@ -95,10 +102,8 @@ func (f facts) notReady() error {
 		return reason.New(api.CauseDrained, "the device is drained")
 	case f.order.Shutdown:
 		return errors.New("the quorum ends with devices that shut down")
-	case service.ReservedElsewhere(*f.order.Spec, f.order.Device):
-		err := fmt.Errorf("its holder was shut down while it waited for you to start it; to start it without that device, "+
-			"on the files as they were left, type: sudo edgeraft service start %s", f.accepted.Name)
-		return reason.With(api.CauseReserved, "", err)
+	case reservation(*f.order) != nil:
+		return reservation(*f.order)
 	case f.order.Pin != 0 && f.pinned == nil && !f.holds:
 		return errors.New("it gives up a pin that it has not stored")
 	}

@@ -43,6 +43,7 @@ func TestPlan(t *testing.T) {
 		"a missing image":      {func(f *facts) { f.problem = errors.New("no image") }, false, true, "no image"},
 		"no cluster":           {func(f *facts) { f.order = nil }, false, false, "waits for the cluster"},
 		"pinned, and alone":    {func(f *facts) { f.pinned, f.order = f.order.Spec, nil }, true, true, ""},
+		"reserved for another": {func(f *facts) { f.order.Spec.ReservedFor = "kitchen" }, false, false, "service start wiki"},
 		"a pin not stored":     {func(f *facts) { f.order.Pin = 9 }, false, true, "gives up a pin"},
 	} {
 		spec := service.Spec{Name: "wiki", Units: []string{"wiki.service"}}
