@@ -46,6 +46,10 @@ func init() {
 	}{
 		{"fine", redis(func(*service.Status) {}), "Everything is fine. 1 service runs"},
 		{"service_failing", redis(func(s *service.Status) { s.State, s.Detail = api.ServiceFailing, "exit code 1" }), "redis is failing. Its last error: exit code 1"},
+		{"service_failing", redis(func(s *service.Status) {
+			s.State = api.ServiceFailing
+			s.Cause = api.CausePartFails
+		}), "redis is failing. Its other parts keep running"},
 		{"service_starting", redis(func(s *service.Status) { s.State, s.Down = api.ServiceStarting, time.Minute }), "redis is starting."},
 		{"service_down", redis(func(s *service.Status) { s.State, s.Down = api.ServiceStarting, time.Hour }), "redis is stuck on cellar."},
 		{"service_down", redis(func(s *service.Status) {

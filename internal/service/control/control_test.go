@@ -180,6 +180,32 @@ func TestCommands(t *testing.T) {
 	}
 }
 
+func TestPersonOverrulesTheWayHome(t *testing.T) {
+	drainAttic := func(c Cluster, ctx context.Context, _ api.Service) error {
+		return c.Drain(ctx, api.Member{ID: "attic"}, false)
+	}
+	for what, c := range map[string]struct {
+		command
+		returns bool
+	}{
+		"a move elsewhere":        {moveTo("cellar"), false},
+		"a move to the holder":    {moveTo("kitchen"), false},
+		"a move home":             {moveTo("attic"), true},
+		"a drain of its home":     {drainAttic, false},
+		"a drain of the stand-in": {drain(false), true},
+		"a restart":               {Cluster.Restart, true},
+	} {
+		testenv.Bubble(t, func(t *testing.T) {
+			agent := newFakeAgent()
+			agent.wiki.Spec.ReturnsTo = []string{"attic"}
+			err := runSilently(t, agent, c.command)
+			if returns := service.Returns(*agent.wiki.Spec, "attic"); err != nil || returns != c.returns {
+				t.Errorf("after %s, it returns: %t, %v", what, returns, err)
+			}
+		})
+	}
+}
+
 func runSilently(t *testing.T, agent *fakeAgent, run command) error {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
