@@ -71,6 +71,9 @@ func Returns(s Spec, device string) bool {
 	return !overruled && slices.Contains(s.ReturnsTo, device)
 }
 
+// StandsIn reports whether the service would only run on a device until another one is back.
+func StandsIn(s Spec, device string) bool { return len(s.ReturnsTo) > 0 && s.ReturnsTo[0] != device }
+
 // ReservedElsewhere reports whether a device must leave the service to another one.
 func ReservedElsewhere(s Spec, device string) bool {
 	return s.ReservedFor != "" && s.ReservedFor != device

@@ -25,6 +25,13 @@ func dataOutdated(f *Facts, s service.Status) []found {
 		x.nextForAll = x.next
 		return x.dueTo(f.onKeepers(s), "wait for their current data")
 	}
+	onlyReserved := func(b api.Standby) bool {
+		return b.Cause == api.CauseReserved && slices.Contains(s.CurrentOn, b.DeviceName)
+	}
+	if slices.ContainsFunc(s.Standbys, onlyReserved) {
+		x.next = "sudo edgeraft service start " + s.Name + "   (on the copy of a standby)"
+		return x.dueTo(f.onKeepers(s), "wait for their current data")
+	}
 	for _, m := range f.Status.Members {
 		name := f.nameOf(m.ID)
 		if !slices.Contains(s.CurrentOn, name) {

@@ -297,3 +297,14 @@ func TestOnlyALostCopyIsGivenUp(t *testing.T) {
 		}
 	}
 }
+
+func TestReservedServiceIsStartedWithoutGivingUpChanges(t *testing.T) {
+	s := service.Status{Permanent: true, Down: time.Hour, CurrentOn: []string{"attic", "cellar"}, Outdated: []string{"cellar"}}
+	s.Name = "redis"
+	s.State = api.ServiceStarting
+	s.Standbys = []api.Standby{{DeviceName: "attic", Cause: api.CauseReserved}, {DeviceName: "cellar", Cause: api.CauseFolderMissing}}
+	got := dataOutdated(facts(func(*Facts) {}), s)
+	if len(got) != 1 || !strings.HasPrefix(got[0].next, "sudo edgeraft service start redis") || got[0].also != nil {
+		t.Errorf("%+v", got)
+	}
+}

@@ -28,8 +28,8 @@ func reservation(order api.ServiceOrder) error {
 	if order.Spec == nil || !service.ReservedElsewhere(*order.Spec, order.Device) {
 		return nil
 	}
-	err := fmt.Errorf("its holder was shut down while it waited for you to start it; to start it without that device, "+
-		"on the files as they were left, type: sudo edgeraft service start %s", order.Spec.Name)
+	err := fmt.Errorf("its holder was shut down while it waited for you to start it; to start it on a standby instead, "+
+		"type: sudo edgeraft service start %s", order.Spec.Name)
 	return reason.With(api.CauseReserved, "", err)
 }
 
@@ -71,6 +71,15 @@ func (s *supervisor) noteLeaving(ctx context.Context) {
 			logf("the service leaves this device as after a power cut, because the cluster has not heard of the shutdown: %v", err)
 			return
 		}
+	}
+}
+
+// stay ends the way home, because the return would undo a change that a person has made on this device.
+func (s *supervisor) stay(ctx context.Context, changed string) {
+	device := s.order.Load().Device
+	err := redefine(ctx, s.agent, s.name, func(spec *service.Spec) bool { return service.Place(spec, device) })
+	if err == nil { // otherwise the next inspection tries again
+		logf("the service does not return to the device that has rebooted, because %s has changed here", changed)
 	}
 }
 

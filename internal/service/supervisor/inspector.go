@@ -68,7 +68,7 @@ func newInspector(s *supervisor) *inspector {
 		files:     &conffile.Reader{Follows: service.Folders(s.accepted.Spec)},
 		reference: openReference(s.agent, s.accepted.Spec, service.ReferenceFile(s.name), service.ProvenFile(s.name)),
 	}
-	i.reference.recall(s.last.hold.Load() != nil)
+	i.reference.recall(s.last.hold.Load())
 	return i
 }
 
@@ -153,6 +153,8 @@ func (i *inspector) publish(ctx context.Context, o observation) readiness {
 		}
 		if !holds {
 			leftBehind = i.reference.leftBehind(compared)
+		} else if changes := i.reference.changesOfStandIn(o.profile).Without(i.meant()); len(changes) > 0 {
+			i.stay(ctx, changes[0].Subject)
 		}
 	}
 	v := weigh(i.name, differences.Without(i.meant()), holds)

@@ -46,9 +46,7 @@ type profileAnswer struct {
 	Definition string `json:"definition"`
 	Holds      bool   `json:"holds,omitempty"`
 	// Untried is true while the service has not run well with this profile. It is better than none.
-	Untried bool `json:"untried,omitempty"`
-	// Follows is the ID of the model before this device, while the profile is the one with which it has taken over.
-	Follows string           `json:"follows,omitempty"`
+	Untried bool             `json:"untried,omitempty"`
 	Profile *profile.Profile `json:"profile,omitempty"` // absent if it is the known one
 }
 
@@ -62,8 +60,6 @@ type storedReference struct {
 	Holder     profile.Holder `json:"holder"`
 	// Former is the name of this device if it was the model before, and has changes that the holder lacks.
 	Former string `json:"former,omitempty"`
-	// Untouched says that nobody has changed the holder since it took over from this device.
-	Untouched bool `json:"untouched,omitempty"`
 }
 
 // reference keeps the profile with which this device compares itself. A device without one is the model
@@ -83,9 +79,9 @@ type reference struct {
 	ran    bool             // the service has run here since this device became the model
 	// returns says that the service is to come back to this device after a reboot, and standsIn that it is to go to another one.
 	returns, standsIn bool
-	// before has the model before this device, and the profile with which this device has replaced it.
-	before struct{ device, revision string }
-	stored struct {
+	// arrivedWith is the profile with which this device has last become the model, or nil.
+	arrivedWith *profile.Profile
+	stored      struct {
 		at       time.Time
 		revision string // of the profile in the file
 		summary  string // of the differences at that time
@@ -114,14 +110,26 @@ func openReference(agent profileAgent, spec service.Spec, path, provenPath strin
 	return r
 }
 
-// recall tells a new supervisor whether this device has held the service last, as it has before a reboot.
-func (r *reference) recall(heldLast bool) { r.ran = heldLast && r.theirs == nil }
+// recall tells a new supervisor of the last hold, which is nil if the service was elsewhere.
+func (r *reference) recall(last *lastHold) {
+	wasHome := last != nil && !service.StandsIn(last.Spec, last.Lock.Owner)
+	r.ran = wasHome && r.theirs == nil
+}
+
+// changesOfStandIn returns the settings that a person has changed here, while this device stands in for another one.
+func (r *reference) changesOfStandIn(own profile.Profile) profile.Differences {
+	isModel := r.theirs == nil && r.arrivedWith != nil
+	if !isModel || !r.standsIn {
+		return nil
+	}
+	return profile.Holder{Profile: *r.arrivedWith}.Compare(own, r.follows)
+}
 
 // follow takes the way home from an order.
 func (r *reference) follow(order *api.ServiceOrder) {
 	if order != nil && order.Spec != nil {
 		r.returns = service.Returns(*order.Spec, order.Device)
-		r.standsIn = len(order.Spec.ReturnsTo) > 0 && !r.returns
+		r.standsIn = service.StandsIn(*order.Spec, order.Device)
 	}
 }
 
@@ -183,7 +191,6 @@ func (r *reference) fetch(ctx context.Context) (changed bool) {
 	}
 	holder := profile.Holder{Name: r.nameOf(ctx, device), Profile: *answer.Profile}
 	next := &storedReference{Format: referenceFormat, Key: r.key, Definition: r.definition, Device: device, Holder: holder}
-	next.Untouched = answer.Follows != "" && answer.Follows == r.self
 	if r.theirs != nil {
 		next.Former = r.theirs.Former
 	} else if r.ran {
@@ -199,7 +206,7 @@ func (r *reference) isAhead(d profile.Difference) bool {
 	switch setting := d.Weight == profile.Unequal && !d.Program; {
 	case r.theirs == nil || !setting:
 		return false
-	case r.returns && r.theirs.Untouched: // no date tells of a file that was removed here
+	case r.returns: // a change on the holder would have ended the way home
 		return true
 	}
 	return d.Change && r.theirs.Former != ""
@@ -283,8 +290,7 @@ func (r *reference) note(now time.Time, own profile.Profile, state string, equal
 		if err := os.Remove(r.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("forget the last holder's profile: %w", err)
 		}
-		r.before.device = r.theirs.Device
-		r.before.revision = own.Revision()
+		r.arrivedWith = &own
 		r.theirs = nil
 		r.stored.revision = ""
 		r.stored.at = time.Time{}
@@ -293,7 +299,7 @@ func (r *reference) note(now time.Time, own profile.Profile, state string, equal
 	case r.theirs != nil:
 		r.ran = false
 	case state == api.ServiceRunning: // what a stand-in has had all along is no change
-		r.ran = !r.standsIn || own.Revision() != r.before.revision
+		r.ran = !r.standsIn
 	}
 	r.offer(own, state, ran >= soundAfter)
 	if r.theirs == nil && r.tooLarge.Load() {
@@ -317,9 +323,6 @@ func (r *reference) offer(own profile.Profile, state string, sound bool) {
 			next.Profile = last.Profile
 			next.Untried = false
 		}
-	}
-	if own.Revision() == r.before.revision {
-		next.Follows = r.before.device
 	}
 	r.model.Store(&next)
 }

@@ -235,29 +235,25 @@ func (c *relay) awaits(home ...string) {
 func TestLastHolderDoesNotGoLastForItsOwnSettings(t *testing.T) {
 	bare := redis("8")
 	bare.Parts[0].Settings = nil
+	atHome := &lastHold{storedPin: storedPin{Lock: api.Lock{Owner: "kitchen"}}}
+	standingIn := &lastHold{storedPin: storedPin{Lock: atHome.Lock, Spec: service.Spec{ReturnsTo: []string{"attic", "kitchen"}}}}
 	for what, x := range map[string]struct {
-		own                         profile.Profile
-		heldLast, rebooted, touched bool
-		ahead                       bool
+		own            profile.Profile
+		last           *lastHold
+		returns, ahead bool
 	}{
-		"a further file":                   {own: withFurtherFile(), heldLast: true, ahead: true},
-		"a removed file":                   {own: bare, heldLast: true, rebooted: true, ahead: true},
-		"a missing file after a move":      {own: bare, heldLast: true},
-		"a file that the holder has added": {own: bare, heldLast: true, rebooted: true, touched: true},
-		"an older program":                 {own: redis("7"), heldLast: true, rebooted: true},
-		"a device that has never held it":  {own: withFurtherFile()},
+		"a further file":                  {own: withFurtherFile(), last: atHome, ahead: true},
+		"a removed file":                  {own: bare, last: atHome, returns: true, ahead: true},
+		"a missing file after a move":     {own: bare, last: atHome},
+		"an older program":                {own: redis("7"), last: atHome, returns: true},
+		"a device that has only stood in": {own: withFurtherFile(), last: standingIn},
+		"a device that has never held it": {own: withFurtherFile()},
 	} {
 		c := newRelay(t)
-		c.runWell("kitchen", "8")
-		c.inspect(0, "attic", "8", api.ProgramStandby)
 		c.runWell("attic", "8")
-		if x.touched {
-			c.inspect(soundAfter, "attic", "8.1", api.ServiceRunning)
-		}
-		c.boot("kitchen", "redis.service")
 		r := c.devices["kitchen"]
-		r.recall(x.heldLast)
-		if x.rebooted {
+		r.recall(x.last)
+		if x.returns {
 			c.awaits("kitchen")
 		}
 		c.inspect(0, "kitchen", "8", api.ProgramStandby)
@@ -273,12 +269,15 @@ func TestStandInHasNoChangeToOffer(t *testing.T) {
 	c.inspect(0, "attic", "8", api.ProgramStandby)
 	c.awaits("kitchen")
 	c.runWell("attic", "8")
+	r := c.devices["attic"]
+	if r.changesOfStandIn(redis("8")) != nil || r.changesOfStandIn(withFurtherFile()) == nil {
+		t.Error("only an edit on the stand-in is a change")
+	}
 	c.awaits()
 	c.runWell("kitchen", "8")
 	for range 2 { // the first question goes to the holder before
 		c.inspect(0, "attic", "8", api.ProgramStandby)
 	}
-	r := c.devices["attic"]
 	if found := r.compare(withFurtherFile()); len(found) == 0 || slices.ContainsFunc(found, r.isAhead) || r.leftBehind(found) != nil {
 		t.Errorf("the differences are %+v", found)
 	}
