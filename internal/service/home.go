@@ -2,7 +2,7 @@ package service
 
 import "slices"
 
-// A service returns to the device that it has left at an orderly shutdown. The definition has the way back, so that a
+// A service returns to the device that it has left at an orderly shutdown. The definition has that way home, so that a
 // person on any device can overrule it, and so that devices which reboot one after the other agree on the first one.
 
 // maxReturns limits Spec.ReturnsTo. A further device takes nothing back.

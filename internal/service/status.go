@@ -204,6 +204,10 @@ func assess(spec *Spec, l api.Lock, devices []Device) Status {
 		s.setState(failure)
 	case HasStandby(s.Service):
 		s.State = api.ServiceStarting
+	case spec != nil && spec.ReservedFor != "":
+		s.State = api.ServiceStarting
+		s.Detail = "no device is ready; it waits for the one on which you have stopped it, and for its data folders there"
+		s.Cause = api.CauseNoneReady
 	default:
 		s.State = api.ServiceStarting
 		s.Detail = "no device is ready"

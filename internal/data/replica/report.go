@@ -88,7 +88,7 @@ func (r *Replica) report(v view) (report api.DataReport) {
 		if r.Supervised {
 			next = format.Command("sudo edgeraft service add %s", r.Name)
 		}
-		warnStuck(r.reasonOf(v.broken), "a folder is missing, so mount its disk if it has one, or else make it anew for a fresh copy: "+v.broken.Error(), next)
+		warnStuck(r.reasonOf(v.broken), "a folder is missing, so mount its disk if it has one, or put it back; only while another device runs the program, make it anew for a fresh copy: "+v.broken.Error(), next)
 	} else if stuck != nil && !errors.Is(stuck, errOpening) && !errors.Is(stuck, context.Canceled) && !errors.Is(stuck, errNotChosen) {
 		warnStuck(r.reasonOf(stuck), "the data is not copied: "+stuck.Error(), "")
 	} else if v.full {

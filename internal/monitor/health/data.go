@@ -29,7 +29,8 @@ func dataOutdated(f *Facts, s service.Status) []found {
 		return b.Cause == api.CauseReserved && slices.Contains(s.CurrentOn, b.DeviceName)
 	}
 	if slices.ContainsFunc(s.Standbys, onlyReserved) {
-		x.next = "sudo edgeraft service start " + s.Name + "   (on the copy of a standby)"
+		x.detail += " If you have moved a folder away, put it back, which loses nothing."
+		x.next = "sudo edgeraft service start " + s.Name + "   (otherwise, on the copy of a standby)"
 		return x.dueTo(f.onKeepers(s), "wait for their current data")
 	}
 	for _, m := range f.Status.Members {

@@ -53,7 +53,8 @@ func (s *supervisor) noteDormancy(ctx context.Context, before, now *round) {
 func (s *supervisor) noteLeaving(ctx context.Context) {
 	f := s.facts()
 	serves := f.holds && f.order != nil
-	if !serves || f.order.Drained {
+	movable := serves && f.pinned == nil
+	if !movable || f.order.Drained {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
@@ -83,7 +84,7 @@ func (s *supervisor) stay(ctx context.Context, changed string) {
 	}
 }
 
-// noteArrivals ends the way back of a service that runs here.
+// noteArrivals ends the way home of a service that runs here.
 func (s *supervisor) noteArrivals(ctx context.Context) {
 	s.keeper.await(ctx, func(decided *round) bool {
 		order := s.order.Load()

@@ -79,7 +79,7 @@ type reference struct {
 	ran    bool             // the service has run here since this device became the model
 	// returns says that the service is to come back to this device after a reboot, and standsIn that it is to go to another one.
 	returns, standsIn bool
-	// arrivedWith is the profile with which this device has last become the model, or nil.
+	// arrivedWith is the profile with which the service has come up while this device stands in, or nil.
 	arrivedWith *profile.Profile
 	stored      struct {
 		at       time.Time
@@ -118,8 +118,7 @@ func (r *reference) recall(last *lastHold) {
 
 // changesOfStandIn returns the settings that a person has changed here, while this device stands in for another one.
 func (r *reference) changesOfStandIn(own profile.Profile) profile.Differences {
-	isModel := r.theirs == nil && r.arrivedWith != nil
-	if !isModel || !r.standsIn {
+	if r.arrivedWith == nil {
 		return nil
 	}
 	return profile.Holder{Profile: *r.arrivedWith}.Compare(own, r.follows)
@@ -290,7 +289,6 @@ func (r *reference) note(now time.Time, own profile.Profile, state string, equal
 		if err := os.Remove(r.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("forget the last holder's profile: %w", err)
 		}
-		r.arrivedWith = &own
 		r.theirs = nil
 		r.stored.revision = ""
 		r.stored.at = time.Time{}
@@ -301,6 +299,12 @@ func (r *reference) note(now time.Time, own profile.Profile, state string, equal
 	case state == api.ServiceRunning: // what a stand-in has had all along is no change
 		r.ran = !r.standsIn
 	}
+	switch {
+	case !r.standsIn || isIdle(state):
+		r.arrivedWith = nil
+	case r.arrivedWith == nil && ran >= soundAfter:
+		r.arrivedWith = &own
+	}
 	r.offer(own, state, ran >= soundAfter)
 	if r.theirs == nil && r.tooLarge.Load() {
 		return errTooLarge
@@ -308,14 +312,15 @@ func (r *reference) note(now time.Time, own profile.Profile, state string, equal
 	return r.store(now, own)
 }
 
+func isIdle(state string) bool { return state == api.ProgramStandby || state == api.ProgramNotReady }
+
 // offer sets the profile that serve hands out. A change with which the service does not come up is no model.
 func (r *reference) offer(own profile.Profile, state string, sound bool) {
 	if r.theirs != nil {
 		r.model.Store(nil)
 		return
 	}
-	idle := state == api.ProgramStandby || state == api.ProgramNotReady
-	next := profileAnswer{Definition: r.definition, Holds: !idle && state != api.ServiceFailing, Profile: &own}
+	next := profileAnswer{Definition: r.definition, Holds: !isIdle(state) && state != api.ServiceFailing, Profile: &own}
 	// The last holder of a stopped service stays the model, so that a change on all devices is no difference.
 	if !sound && state != api.ProgramStandby {
 		next.Untried = true

@@ -282,3 +282,19 @@ func TestStandInHasNoChangeToOffer(t *testing.T) {
 		t.Errorf("the differences are %+v", found)
 	}
 }
+
+func TestEditBeforeTheRebootDoesNotEndTheWayHome(t *testing.T) {
+	c := newRelay(t)
+	r := c.devices["attic"]
+	c.awaits("kitchen")
+	c.runWell("attic", "8")
+	c.inspect(0, "attic", "8", api.ProgramStandby)
+	for _, after := range []time.Duration{0, soundAfter} {
+		if err := r.note(c.now.Add(after), withFurtherFile(), api.ServiceRunning, true); err != nil {
+			t.Fatal(err)
+		}
+		if changes := r.changesOfStandIn(withFurtherFile()); changes != nil {
+			t.Errorf("after %v: %+v", after, changes)
+		}
+	}
+}
