@@ -29,8 +29,8 @@ func (j *judge) checkEnd(d *device, e reconcile.Ending) {
 
 // isLost reports whether no part works, or --check fails.
 func (j *judge) isLost(d *device) bool {
-	works := func(s *slot) bool { return s.runs() && !d.doomed(s) }
-	return !slices.ContainsFunc(d.slots, works) || (j.w.Check && !d.passes())
+	failsCheck := j.w.Check && !d.passes()
+	return failsCheck || !slices.ContainsFunc(d.slots, d.lasts)
 }
 
 // checkLoop judges a part that has failed for loopTime. A part that the owner has stopped or started keeps the service here.
@@ -43,7 +43,8 @@ func (j *judge) checkLoop(states States) {
 	if j.commanded || d.super.plan.Attended {
 		return
 	}
-	if states.failing() && j.isLost(d) && slices.ContainsFunc(j.w.devices, wouldHelp) {
+	lost := states.failing() && j.isLost(d)
+	if lost && slices.ContainsFunc(j.w.devices, wouldHelp) {
 		j.w.fail("a crash loop does not move the service")
 	}
 }
@@ -60,7 +61,7 @@ func (j *judge) countRestarts() {
 	}
 	j.starts = map[string]int{}
 	for _, s := range d.slots {
-		if d.gate && !s.Job && s.runs() && !d.doomed(s) {
+		if d.gate && !s.Job && d.lasts(s) {
 			j.starts[s.Name] = s.start
 		}
 	}

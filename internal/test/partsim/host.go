@@ -121,6 +121,9 @@ func (h *host) doomed(s *slot) bool {
 	return s.broken && !survived
 }
 
+// lasts reports whether the program of a part runs, and will keep running.
+func (h *host) lasts(s *slot) bool { return s.runs() && !h.doomed(s) }
+
 var errUnhealthy = errors.New("app does not answer")
 
 // check is the --check of a History.

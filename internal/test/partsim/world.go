@@ -17,7 +17,9 @@ const (
 	quietTime   = 25 * time.Second
 	settleLimit = 10 * time.Minute
 	// loopTime is enough for a crash loop to move a service.
-	loopTime = 5 * time.Minute
+	loopTime = 3 * time.Minute
+	// checkGrace is what --check adds, because the working parts may start slowly after the restart of the whole service.
+	checkGrace = 2 * time.Minute
 )
 
 // Options change a Run.
@@ -80,6 +82,9 @@ func Run(h History, o Options) Outcome {
 	if w.settle().failing() {
 		moves := w.Used[moved.Name]
 		w.pass(loopTime)
+		if w.Check {
+			w.pass(checkGrace)
+		}
 		if states := w.settle(); w.Used[moved.Name] == moves {
 			w.judge.checkLoop(states)
 		}
