@@ -1,7 +1,7 @@
 #!/bin/sh
 # Makes all files of a release in dist/ ($DIST):
 #
-#   scripts/release.sh 0.7.0
+#   SIGNING_KEY='name or fingerprint' scripts/release.sh 0.7.0
 #
 #   edgeraft_0.7.0_linux_TARGET.tar.gz   program, pages and systemd unit, for each target of cross-build.sh
 #   *.deb, *.whl                         the packages of package.sh
@@ -9,9 +9,16 @@
 #   release-notes.md                     the section of CHANGELOG.md
 #   SHA256SUMS                           the checksums of the archives, the packages and the image
 #
-# The same commit and version of Go make the same bytes. CONTRIBUTING.md has the steps of a release.
+# Of these files, the same commit and version of Go make the same bytes. The others need the secret key of gpg
+# that SIGNING_KEY names, and are left out without one:
+#
+#   SHA256SUMS.asc                       the signature of the checksums
+#   Packages, InRelease, edgeraft.asc    the apt repository of apt-repository.sh, and the public key
+#
+# CONTRIBUTING.md has the steps of a release.
 set -eu
 cd "$(dirname "$0")/.."
+. scripts/signing.sh
 
 if [ $# -ne 1 ]; then
 	echo "usage: scripts/release.sh VERSION, such as 0.7.0" >&2
@@ -31,7 +38,12 @@ if [ ! -s "$DIST/release-notes.md" ]; then
 	exit 1
 fi
 
-rm -f "$DIST"/edgeraft-linux-*
+# A wrong key shows now, and not after minutes of building.
+key=
+[ -z "${SIGNING_KEY:-}" ] || key=$(signing_key)
+
+# The signatures of an earlier run would not fit the new files.
+(cd "$DIST" && rm -f edgeraft-linux-* SHA256SUMS.asc Packages InRelease edgeraft.asc)
 scripts/cross-build.sh
 scripts/package.sh
 
@@ -48,7 +60,13 @@ folder=$STAGE/edgeraft_${VERSION}_linux_
 python3 packaging/image/image.py "$VERSION" "$DIST/edgeraft_${VERSION}_image.tar" \
 	"linux/amd64=${folder}amd64" "linux/arm64=${folder}arm64" "linux/arm/v6=${folder}armv6"
 
-cd "$DIST"
 export LC_ALL=C # the order of the names
-sha256sum ./*edgeraft[_-]"$VERSION"[_-]* | sed 's|\./||' >SHA256SUMS
-cat SHA256SUMS
+(cd "$DIST" && sha256sum ./*edgeraft[_-]"$VERSION"[_-]*) | sed 's|\./||' >"$DIST/SHA256SUMS"
+cat "$DIST/SHA256SUMS"
+
+if [ -z "$key" ]; then
+	echo "release: SIGNING_KEY is not set, so the apt repository and the signature of SHA256SUMS are left out" >&2
+	exit 0
+fi
+scripts/apt-repository.sh "$DIST" "$VERSION"
+sign "$key" --armor --detach-sign "$DIST/SHA256SUMS"
