@@ -16,7 +16,7 @@ jobs:
           fetch-depth: 0 # the tests build earlier releases
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26" # as in tests.yml
+          go-version: "1.27" # as in tests.yml
           check-latest: true
       - uses: mamba-org/setup-micromamba@v2 # for ruff and the newest Compose
       - run: make vuln

@@ -20,7 +20,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26" # as in tests.yml
+          go-version: "1.27" # as in tests.yml
           check-latest: true
       - run: sudo apt-get update && sudo apt-get install -y python3-pip python3-setuptools python3-wheel
       - run: scripts/release.sh "${GITHUB_REF_NAME#v}"

@@ -7,7 +7,7 @@ permissions:
   contents: read
 env:
   # Not the version in go.mod, which lacks the security fixes of later patch releases.
-  GO_VERSION: "1.26"
+  GO_VERSION: "1.27"
 jobs:
   without-root:
     runs-on: ubuntu-latest
