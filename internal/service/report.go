@@ -10,7 +10,7 @@ import (
 
 // SupervisorGeneration grows with each release whose supervisor follows options or avoids faults that the one
 // before does not. The supervisors up to release 0.4 report none.
-const SupervisorGeneration = 2
+const SupervisorGeneration = 3
 
 // Limits of a report, which all devices receive.
 const (

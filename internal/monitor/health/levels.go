@@ -3,7 +3,9 @@ package health
 import (
 	"slices"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 // traitsOf returns the traits of a member, and whether they are known.
@@ -70,4 +72,27 @@ func olderRules(f *Facts) []found {
 		x.detail += " Upgrade " + list(older) + "."
 	}
 	return []found{x}
+}
+
+// oldSupervisors names the supervisors that a restart would bring to the release of this device.
+func oldSupervisors(f *Facts, s service.Status) (all []found) {
+	for _, m := range f.Status.Members {
+		if m.State != api.MemberAlive || m.Version != f.Status.Version {
+			continue
+		}
+		traits, _ := f.traitsOf(m.ID)
+		generation := traits.Programs[s.Name].Generation
+		if generation == 0 || generation >= service.SupervisorGeneration { // one without a generation has a warning
+			continue
+		}
+		next := "sudo systemctl restart " + service.SupervisorUnit(s.Name)
+		if m.ID == s.Device {
+			next += "   which restarts the service"
+		}
+		all = append(all, foundOfWarning(s, api.ServiceWarning{
+			DeviceName: f.nameOf(m.ID), Cause: api.CauseOldSupervisor, Next: next,
+			Text: "its supervisor goes by the rules from before the upgrade, until you restart it or the device",
+		}))
+	}
+	return all
 }

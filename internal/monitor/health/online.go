@@ -121,7 +121,7 @@ var online = []entry{
 		"services run without their [virtual IP](docs/reference/service-rules.md#when-no-device-can-hold-it)"},
 	{"service_warning", api.LevelLook, ofCluster, warnings("service_warning"),
 		"a service has a fault on one device, such as an unprotected unit, process or folder, [a dependent " +
-			"unit](docs/failover/service.md#keep-timers-and-scripts-with-the-service), or a supervisor from before an upgrade"},
+			"unit](docs/failover/service.md#keep-timers-and-scripts-with-the-service), or a supervisor that may corrupt copies"},
 	{"no_standby", api.LevelLook, ofCluster, perService(noStandby),
 		"a service has had no ready standby for 2 minutes"},
 	{"no_equal_standby", api.LevelLook, ofCluster, perService(noEqualStandby),
@@ -240,6 +240,8 @@ var online = []entry{
 		"one standby differs from the holder, but another does not"},
 	{"service_versions", api.LevelFine, ofCluster, perService(serviceVersions),
 		"a standby has another version of the program than the holder: a newer one, or one that you have accepted"},
+	{"old_supervisor", api.LevelFine, ofCluster, perService(oldSupervisors),
+		"a service still has its supervisor from before [an upgrade](docs/operate/upgrading.md)"},
 	{"data_kept", api.LevelFine, ofCluster, warnings(api.WarningDataKept),
 		"[KEPT data](docs/failover/undo-and-edit.md) waits for `data drop`"},
 	{"data_history", api.LevelFine, ofCluster, warnings(api.WarningDataHistory),

@@ -28,6 +28,16 @@ func warned(code string) *Facts {
 	})
 }
 
+// supervised gives the holder of redis a supervisor of a generation.
+func supervised(generation int, changes ...func(*Facts)) *Facts {
+	f := redis(func(*service.Status) {})
+	f.Traits[1].Programs = map[string]api.ProgramReport{"redis": {State: api.ServiceRunning, Generation: generation}}
+	for _, change := range changes {
+		change(f)
+	}
+	return f
+}
+
 func levels(of ...int) func(*Facts) {
 	return func(f *Facts) {
 		f.Traits = f.Traits[:len(of)]
@@ -73,6 +83,9 @@ func init() {
 		}), "redis is failing. The cause may be that it lacks its address."},
 		{"service_warning", warned(""), "redis on attic: x."},
 		{"service_versions", redis(func(s *service.Status) { s.Standbys[0].Version = "7" }), "It has 7, not 8."},
+		{"old_supervisor", supervised(service.SupervisorGeneration - 1), "An earlier release still supervises redis."},
+		{"fine", supervised(service.SupervisorGeneration), "Everything is fine."},
+		{"fine", supervised(1, func(f *Facts) { f.Status.Members[1].Version = "not upgraded" }), "Everything is fine."},
 		{"no_equal_standby", redis(func(s *service.Status) { s.Standbys[0].Differs = "it lacks /etc/x" }), "shed goes last: it lacks /etc/x."},
 		{"standby_differs", redis(func(s *service.Status) {
 			s.Standbys = append(s.Standbys, api.Standby{DeviceName: "attic", Ready: true, Differs: "it lacks /etc/x"})

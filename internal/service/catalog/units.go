@@ -58,15 +58,16 @@ func AddUnits(reports map[string]api.ProgramReport, specs []service.Spec) {
 	}
 }
 
-// oldSupervisor warns of a supervisor that has run since before an upgrade.
+// oldSupervisor warns of a supervisor up to release 0.4, which may leave the copies of a database corrupt. A later one
+// gets no warning, because an automatic upgrade must raise no alarm. The finding old_supervisor names it.
 func oldSupervisor(spec service.Spec, report api.ProgramReport) []api.ServiceWarning {
-	if report.State == "" || report.Generation >= service.SupervisorGeneration {
+	if report.State == "" || report.Generation > 0 {
 		return nil
 	}
 	next := "sudo systemctl restart " + service.SupervisorUnit(spec.Name)
 	switch {
 	case report.Token == 0:
-	case len(spec.Data) > 0 && report.Generation == 0: // a plain restart may move the service to a copy that this supervisor has left corrupt
+	case len(spec.Data) > 0: // a plain restart may move the service to a copy that this supervisor has left corrupt
 		next = fmt.Sprintf("sudo edgeraft service stop %[1]s && %[2]s && sudo edgeraft service start %[1]s", spec.Name, next)
 		next += "   after a backup, once all devices are upgraded"
 	default:

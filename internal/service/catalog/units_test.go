@@ -17,6 +17,7 @@ func TestWarningOfAnOldSupervisor(t *testing.T) {
 	}{
 		{api.ProgramReport{}, "[]"},
 		{api.ProgramReport{State: api.ProgramStandby, Generation: service.SupervisorGeneration}, "[]"},
+		{api.ProgramReport{State: api.ServiceRunning, Token: 7, Generation: 1}, "[]"},
 		{api.ProgramReport{State: api.ProgramStandby}, "systemctl restart edgeraft-service@wiki.service"},
 		{api.ProgramReport{State: api.ServiceRunning, Token: 7}, "restarts the service"},
 	} {
@@ -50,13 +51,5 @@ func TestOldHolderWithDataIsStoppedFirst(t *testing.T) {
 	w := oldSupervisor(service.Spec{Name: "wiki", Data: []string{"/srv"}}, api.ProgramReport{State: api.ServiceRunning, Token: 7})[0]
 	if !strings.HasPrefix(w.Next, want) || w.Cause != wording.Derive(w.Text).Cause {
 		t.Errorf("%+v", w)
-	}
-}
-
-func TestSupervisorThatGatesNoJobsNeedsOnlyARestart(t *testing.T) {
-	spec := service.Spec{Name: "wiki", Data: []string{"/srv/wiki"}}
-	got := oldSupervisor(spec, api.ProgramReport{State: api.ServiceRunning, Token: 7, Generation: 1})
-	if len(got) != 1 || !strings.HasPrefix(got[0].Next, "sudo systemctl restart") {
-		t.Errorf("%+v", got)
 	}
 }
