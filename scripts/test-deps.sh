@@ -46,6 +46,8 @@ for module in pip setuptools wheel fastapi gunicorn uvicorn uvloop; do
 done
 need update-ca-certificates ca-certificates
 need lintian lintian
+need gpg gnupg
+need apt-ftparchive apt-utils
 need node nodejs
 need npm npm
 need curl curl

@@ -282,5 +282,5 @@ func (m *Machine) Put(file, path string) {
 func (m *Machine) InstallPackage(file string) {
 	m.T.Helper()
 	m.Put(file, "/root/edgeraft.deb")
-	m.must("dpkg", "--install", "/root/edgeraft.deb")
+	m.must("dpkg", "--install", "--force-confold", "/root/edgeraft.deb") // a downgrade asks about edgeraft.toml
 }

@@ -39,8 +39,14 @@ contents:
   - src: packaging/systemd/tmpfiles.conf
     dst: /usr/lib/tmpfiles.d/edgeraft.conf
     file_info: {mode: 0644}
+  - dst: /etc/edgeraft
+    type: dir
+    file_info: {mode: 0755}
   - src: packaging/edgeraft.toml
-    dst: /etc/edgeraft/edgeraft.toml
+    dst: /usr/share/edgeraft/edgeraft.toml
+    file_info: {mode: 0644}
+  - src: packaging/deb/needrestart.conf
+    dst: /etc/needrestart/conf.d/edgeraft.conf
     type: config|noreplace
     file_info: {mode: 0644}
   - src: ${STAGE}/edgeraft.1.gz
