@@ -129,13 +129,34 @@ as_newcomer() {
 	fi
 }
 
-# Two builds of a release must have equal bytes, and the ARMv6 binary at most 23 MB.
+# check_signed FOLDER checks a release with no other key than the one that it brings.
+check_signed() (
+	cd "$1"
+	gpg --dearmor <edgeraft.asc >public.gpg
+	gpgv --keyring ./public.gpg SHA256SUMS.asc SHA256SUMS
+	sha256sum --quiet --check SHA256SUMS
+	gpgv --keyring ./public.gpg --output Release InRelease
+	grep -q "^ $(sha256sum <Packages | cut -d ' ' -f 1) .* Packages$" Release
+	diff <(grep '\.deb$' SHA256SUMS) <(awk '$1 == "Filename:" { file = $2 } $1 == "SHA256:" { print $2 "  " file }' Packages)
+	test "$(grep -cE '^Architecture: (armhf|arm64|amd64)$' Packages)" -eq 3
+)
+
+# Two builds of a release must have equal bytes, although only the second has a key. The ARMv6 binary has at most 23 MB.
 step_release() {
 	local version
 	version=$(next_version)
-	scripts/release.sh "$version"
+	SIGNING_KEY='' scripts/release.sh "$version" 2>&1 | tee "$logs/unsigned"
+	grep -q 'the apt repository and the signature of SHA256SUMS are left out' "$logs/unsigned"
 	test "$(wc -c <dist/edgeraft-linux-armv6)" -le 23000000
-	(umask 077 && TZ=Asia/Tokyo DIST=$logs/again scripts/release.sh "$version" >/dev/null)
+	(
+		umask 077
+		export GNUPGHOME=$logs/gnupg
+		mkdir "$GNUPGHOME"
+		trap 'gpgconf --kill all' EXIT
+		gpg --batch --passphrase '' --quick-generate-key test ed25519 sign never
+		SIGNING_KEY='test' TZ=Asia/Tokyo DIST=$logs/again scripts/release.sh "$version" >/dev/null
+		check_signed "$logs/again"
+	)
 	diff dist/SHA256SUMS "$logs/again/SHA256SUMS"
 	lintian --allow-root --fail-on error,warning dist/*_"$version"-1_armhf.deb dist/*_"$version"-1_all.deb
 }

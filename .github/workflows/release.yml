@@ -16,13 +16,18 @@ jobs:
       packages: write
     env:
       GH_TOKEN: ${{ github.token }}
+      SIGNING_KEY: edgeraft releases
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with:
           go-version: "1.27" # as in tests.yml
           check-latest: true
-      - run: sudo apt-get update && sudo apt-get install -y python3-pip python3-setuptools python3-wheel
+      - run: sudo apt-get update && sudo apt-get install -y python3-pip python3-setuptools python3-wheel gnupg apt-utils
+      - name: Import the signing key
+        env:
+          SECRET_KEY: ${{ secrets.SECRET_KEY }}
+        run: printenv SECRET_KEY | gpg --batch --import
       - run: scripts/release.sh "${GITHUB_REF_NAME#v}"
       - name: Push the container image
         working-directory: dist
@@ -35,4 +40,5 @@ jobs:
       - name: Publish the files
         working-directory: dist
         run: |
-          cut -c 67- SHA256SUMS | xargs gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file release-notes.md SHA256SUMS
+          cut -c 67- SHA256SUMS | xargs gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file release-notes.md \
+            SHA256SUMS SHA256SUMS.asc Packages InRelease edgeraft.asc
