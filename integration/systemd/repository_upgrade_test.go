@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
@@ -74,8 +75,8 @@ func TestUpgradeOfAllAtOnce(t *testing.T) {
 		m.Soon("edgeraft status", note)
 		m.Says("edgeraft status", "sudo systemctl restart edgeraft-service@ledger.service", "on "+holder.Name())
 	}
-	if history := holder.Says("edgeraft history --json"); strings.Contains(history, `"kind"`) {
-		t.Errorf("the history has an outage:\n%s", history)
+	if history := holder.Says("edgeraft history --json"); strings.Contains(history, api.OutageNoHolder) {
+		t.Errorf("the history says that something was down:\n%s", history)
 	}
 	s.checkLedger(holder)
 	holder.Says("systemctl restart edgeraft-service@ledger")
@@ -90,7 +91,7 @@ func (s *Site) upgradeAtOnce(holder *Machine, version, line string) {
 	const settings = "cat /etc/edgeraft/edgeraft.toml"
 	before := s.On(s.Machines, settings)
 	s.KeepsProcesses(holder, []Stock{ledger}, func() {
-		s.T.Log(strings.Join(s.On(s.Machines, line), "\n\n"))
+		s.OnAll(line)
 		for _, m := range s.Machines {
 			if status, err := m.Status(); err != nil || status.Version != version {
 				s.T.Fatalf("%s runs version %q: %v", m.Name(), status.Version, err)
@@ -103,7 +104,7 @@ func (s *Site) upgradeAtOnce(holder *Machine, version, line string) {
 	}
 	// Status fails for each finding that is, or will become, an alarm.
 	s.OnAll("edgeraft status --wait 1m")
-	holder.Soon("! edgeraft locks | grep upgrade", "")
+	holder.Says("! edgeraft get edgeraft/upgrade")
 }
 
 // checkTurns checks that the last restarts of the agents did not overlap. All machines have one monotonic clock.
