@@ -49,7 +49,7 @@ var joinCommand = command{
 	details: "It asks for the invitation, which `edgeraft invite` prints on a member. Scripts give it on standard input or as a\n" +
 		"file. Avoid it as an argument, because other users of this device can read arguments. A device that was removed from\n" +
 		"its cluster comes back as a new device. That needs --as-new unless its status says that it was removed.",
-	example: "sudo edgeraft join\nsudo edgeraft join --file /media/usb/invitation --wait 2m\nssh kitchen sudo edgeraft invite | sudo edgeraft join",
+	example: "sudo edgeraft join\nsudo edgeraft join --file /media/usb/invitation --wait 2m",
 	define: func(flags *flag.FlagSet) action {
 		file := flags.String("file", "", "read the invitation from `FILE`; - is standard input")
 		replace := flags.Bool("replace-key", false, "replace the wrong invitation of a new device; a member without a leader uses it only to find one")
