@@ -20,6 +20,7 @@ PATH=$PATH:/usr/sbin:/sbin
 need ip iproute2
 need ping iputils-ping
 need nft nftables
+need dnsmasq dnsmasq-base
 need avahi-daemon avahi-daemon
 need dbus-daemon dbus
 need qemu-arm-static qemu-user-static
