@@ -7,19 +7,25 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 // enterMachine takes the place of ssh. Its last two arguments are the host, here a process ID, and the command.
+// The command runs as the user pi.
 const enterMachine = `#!/bin/sh
 shift $(($# - 2))
 exec nsenter --target "$1" --mount --pid --net --uts --ipc --cgroup --root --wd \
-	env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root sh -c "$2"
+	env -i --chdir=/home/pi PATH=/usr/bin:/bin HOME=/home/pi setpriv --reuid pi --regid pi --init-groups sh -c "$2"
 `
 
+const sudoPassword = "raspberry"
+
 // The playbook of the manual makes a cluster of three fresh machines, and its second run changes nothing.
+// Ansible logs in as an ordinary user whose sudo asks for a password.
 func TestAnsiblePlaybook(t *testing.T) {
 	t.Parallel()
 	NeedSystemd(t)
@@ -32,6 +38,11 @@ func TestAnsiblePlaybook(t *testing.T) {
 	hosts := ""
 	for i, name := range names {
 		m := boot(t, net, root, i+1)
+		m.must("useradd", "--create-home", "--groups", "sudo", "pi")
+		m.must("sh", "-c", "echo pi:"+sudoPassword+" | chpasswd")
+		if _, err := m.try("runuser", "--user", "pi", "--", "sudo", "--non-interactive", "true"); err == nil {
+			t.Fatalf("sudo on %s asks for no password", name)
+		}
 		machines = append(machines, m)
 		hosts += fmt.Sprintf("%s ansible_host=%d ansible_python_interpreter=/usr/bin/python3\n", name, m.PID)
 	}
@@ -63,11 +74,19 @@ func TestAnsiblePlaybook(t *testing.T) {
 	}
 }
 
+// runPlaybook types the command of the manual, and the password if Ansible asks for it.
 func runPlaybook(t *testing.T, dir, deb string) string {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "ansible-playbook", "-i", "hosts", "-e", "deb="+deb, "edgeraft.yml")
+	args := strings.Fields((&Site{T: t}).Between("start/provisioning.md", "`ansible-playbook ", "`"))
+	for i := range args {
+		args[i] = strings.ReplaceAll(args[i], "FILE", deb)
+	}
+	cmd := exec.CommandContext(t.Context(), "ansible-playbook", args...)
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8", "HOME="+dir, "ANSIBLE_NOCOLOR=1", "ANSIBLE_PIPELINING=1",
+	// Ansible reads the password from its standard input only if its session has no terminal.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
+	cmd.Stdin = strings.NewReader(sudoPassword + "\n")
+	cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8", "HOME="+dir, "ANSIBLE_NOCOLOR=1",
 		"ANSIBLE_SSH_EXECUTABLE="+filepath.Join(dir, "enter"), "ANSIBLE_SSH_TRANSFER_METHOD=piped")
 	out, err := cmd.CombinedOutput()
 	if err != nil {
