@@ -46,7 +46,7 @@ func TestCopiesOfACard(t *testing.T) {
 		{Oldest, ifupdown, true},       // Debian 12 runs dhclient by default.
 		{Newest, ifupdown, true},       // Debian 13 runs dhcpcd by default.
 		{Newest, networkManager, true}, // Raspberry Pi OS uses NetworkManager.
-		{Newest, networkd, false},
+		{Newest, networkd, false},      // The steps must also work without an SSH server.
 	} {
 		t.Run(c.suite+"_"+c.client.unit, func(t *testing.T) {
 			copyCard(t, deb, cardRoot(t, c.suite, c.ssh), c.client, c.ssh)
