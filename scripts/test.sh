@@ -47,7 +47,8 @@ go_test() { go test -count=1 -vet=off -timeout 40m "$@"; }
 
 # The race detector can crash when two threads fire timers of a simulated clock (go.dev/issue/78156).
 # It judges by the synchronisation that it sees, so it also finds races on one thread.
-go_test_race() { GOGC=400 go_test -race -cpu 1 -p 3 "$@"; }
+# It misses the specialised allocations of a package that is built without it, and would take their reuse for a race.
+go_test_race() { GOGC=400 GOEXPERIMENT=nosizespecializedmalloc go_test -race -cpu 1 -p 3 -exec 'env -u GOEXPERIMENT' "$@"; }
 
 # go_test_only PATTERN ARGUMENT... also fails if no test matches the pattern.
 go_test_only() {
