@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -24,9 +23,6 @@ type connection struct {
 	keepAlive bool            // it may carry several requests
 	serving   context.Context // ends with the listener
 	closing   sync.Once
-
-	answering atomic.Bool // the header of the present request has been read
-	headLines atomic.Int32
 }
 
 // connectionKey is the key of the connection in the context of a request.

@@ -14,7 +14,7 @@ func TestHeadIsCountedBeforeItIsParsed(t *testing.T) {
 	}
 	s.expect("GET /healthz", 200, "", fields[:maxHeadParts-2]...)
 	s.expect("GET /healthz", 400, "100 fields", fields[:200]...)
-	s.expect("GET /healthz", 400, "Bad Request", fields...)
+	s.expect("GET /healthz", 431, "Too Large", fields[:maxParsedFields+1]...)
 	s.expect("GET /v1/kv?"+strings.Join(fields, "&"), 400, "100 parameters")
 }
 

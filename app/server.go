@@ -134,15 +134,15 @@ func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler
 
 func (s *Server) httpServer(base context.Context, handler http.Handler) *http.Server {
 	return &http.Server{
-		Handler:           handler,
-		ReadHeaderTimeout: headerTimeout,
-		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    maxHeaderBytes,
-		ErrorLog:          slog.NewLogLogger(s.Log.Handler(), slog.LevelWarn),
+		Handler:             handler,
+		ReadHeaderTimeout:   headerTimeout,
+		IdleTimeout:         idleTimeout,
+		MaxHeaderBytes:      maxHeaderBytes,
+		MaxHeaderValueCount: maxParsedFields,
+		ErrorLog:            slog.NewLogLogger(s.Log.Handler(), slog.LevelWarn),
 		// Answer OPTIONS * with an api.Error too.
 		DisableGeneralOptionsHandler: true,
 		BaseContext:                  func(net.Listener) context.Context { return base },
-		ConnState:                    noteState,
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(ctx, connectionKey{}, c)
 		},
