@@ -73,14 +73,18 @@ func jsonProblem(err error) string {
 	return fmt.Sprintf("%s must be %s (found: %s)", cmp.Or(field, "it"), want, mismatch.Value)
 }
 
-// durationText is a duration in JSON: a string, or a number of seconds.
+// durationText is a TTL in JSON: a string, or a number of seconds.
 type durationText string
 
-// UnmarshalJSON implements json.Unmarshaler.
+// UnmarshalJSON implements json.Unmarshaler. Its errors name the field, because package json adds none to them.
 func (d *durationText) UnmarshalJSON(data []byte) error {
 	if seconds, err := strconv.ParseFloat(string(data), 64); err == nil {
 		*d = durationText(strconv.FormatFloat(seconds, 'f', -1, 64))
 		return nil
 	}
-	return json.Unmarshal(data, (*string)(d))
+	err := json.Unmarshal(data, (*string)(d))
+	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		mismatch.Field = "ttl"
+	}
+	return err
 }

@@ -1,6 +1,7 @@
 package jsonstate
 
 import (
+	"encoding"
 	"encoding/base64"
 	"encoding/json"
 	"math"
@@ -89,10 +90,15 @@ func unsupported(t reflect.Type) bool {
 	case reflect.Chan, reflect.Func, reflect.Complex64, reflect.Complex128, reflect.UnsafePointer:
 		return true
 	case reflect.Map:
-		_, err := marshal(reflect.MakeMap(t).Interface())
-		return err != nil
+		return !isKey(t.Key())
 	}
 	return false
+}
+
+// isKey reports whether the keys of a map come back from JSON. Package json also takes some others, and changes them.
+func isKey(t reflect.Type) bool {
+	zero := reflect.Zero(t)
+	return t.Kind() == reflect.String || zero.CanInt() || zero.CanUint() || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }
 
 // tag replaces the content of an interface by a string. Content that cannot come back is a loss of the inspector.

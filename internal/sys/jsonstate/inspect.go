@@ -227,6 +227,9 @@ func (in inspector) elements(v reflect.Value) (all verdict) {
 }
 
 func (in inspector) entries(v reflect.Value) (all verdict) {
+	if key := v.Type().Key(); v.Len() > 0 && !isKey(key) {
+		return in.lose("has keys of the type %s, which JSON may change; use strings or integers, %s", key, markCache)
+	}
 	for key, value := range v.Seq2() {
 		step := func() string { return keyStep(key) }
 		all.add(in.key(key), step)

@@ -104,7 +104,7 @@ func marshalEscaped[State any](state State) ([]byte, error) {
 	}
 	data, err := marshal(&state)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("state cannot be encoded: %w", err)
 	}
 	return append([]byte(escapedHeader), data...), nil
 }

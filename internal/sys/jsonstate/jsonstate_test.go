@@ -148,7 +148,7 @@ func TestRefusalNamesTheField(t *testing.T) {
 		"state.At cannot be encoded":              travel(struct{ At time.Time }{time.Unix(1<<40, 0)}),
 		"state.Raw cannot be encoded":             travel(struct{ Raw json.RawMessage }{[]byte("{")}),
 		"state.C cannot be encoded":               travel(struct{ C chan int }{}),
-		"state.M cannot be encoded":               travel(struct{ M map[bool]int }{map[bool]int{}}),
+		"state.M cannot be encoded":               travel(struct{ M map[bool]int }{map[bool]int{true: 1}}),
 		"state[1] is 3.28":                        travel([]float64{math.NaN(), standIns[0].stored}),
 	} {
 		if got.err == nil || !strings.HasPrefix(got.err.Error(), want) || len(got.err.Error()) > 500 {
@@ -174,6 +174,8 @@ func TestLossIsNamedAndStoredAsPlainJSON(t *testing.T) {
 		"state[0] has the type []map[string]":      travel([]any{[]map[string]any{{"n": 1}}}),
 		"state[0] has the type int":                travel([]any{1, standIns[0].stored}),
 		"state[1] has the type jsonstate.halved":   travel([]halved{0, 4}),
+		"state has keys of the type interface {}":  travel(map[any]int{1: 1}),
+		"state has keys of the type *string":       travel(map[*string]int{new("a"): 1}),
 		"state[0] points to nil":                   travel([]*[]int{new([]int)}),
 		"state[0].V is not stored":                 travel([]event{{V: 7}}),
 		`state["a"].V is not stored`:               travel(map[string]event{"a": {V: 7}}),
@@ -208,14 +210,17 @@ func TestLossBesideEscapesCanBeRead(t *testing.T) {
 	}
 }
 
-func TestNestingBeyondTheDecoderIsALoss(t *testing.T) {
+func TestNestingBeyondTheDecoderIsRefused(t *testing.T) {
 	var state node
 	for range maxNesting {
 		state = node{Next: new(state)}
 	}
 	c := New(new(node))
-	if _, err := c.Encode(&state); err != nil || !strings.Contains(fmt.Sprint(c.Loss()), "too deeply") {
+	if _, err := c.Encode(&state); !strings.Contains(fmt.Sprint(err), "state cannot be encoded: exceeded max depth") {
 		t.Errorf("%v, %v", err, c.Loss())
+	}
+	if got := travel(*state.Next); got.err != nil || got.loss != nil {
+		t.Errorf("one level less: %v, %v", got.err, got.loss)
 	}
 }
 
