@@ -64,6 +64,7 @@ need chromium chromium
 need zbarimg zbar-tools
 need shellcheck shellcheck
 need mypy mypy
+need twine twine
 [ "$(id -u)" -eq 0 ] || need fusermount3 fuse3 # root mounts without it
 
 # quietly COMMAND... shows the output of an installer only if it fails.

@@ -162,6 +162,25 @@ step_release() {
 	lintian --allow-root --fail-on error,warning dist/*_"$version"-1_armhf.deb dist/*_"$version"-1_all.deb
 }
 
+# check_wheel VERSION checks what a package index would show of the wheel in dist/.
+check_wheel() {
+	local wheel=dist/edgeraft-$1-py3-none-any.whl
+	/usr/bin/python3 - "$wheel" "$1" <<-'EOF' || return
+		import importlib.metadata, pathlib, sys, zipfile
+
+		wheel, version = sys.argv[1:]
+		dist = importlib.metadata.PathDistribution(zipfile.Path(wheel, f"edgeraft-{version}.dist-info/"))
+		# The field and the file of the licence have other names since setuptools 77.
+		licence = dist.metadata.get("License-Expression") or dist.metadata.get("License")
+		text = dist.read_text("licenses/LICENSE") or dist.read_text("LICENSE")
+		assert dist.version == version, f"{wheel} has the version {dist.version}, want {version}"
+		assert licence == "Apache-2.0", f"{wheel} has the licence {licence}, want Apache-2.0"
+		assert text == pathlib.Path("LICENSE").read_text(), f"{wheel} lacks the text of LICENSE"
+	EOF
+	have twine || return 0
+	twine --no-color check --strict "$wheel"
+}
+
 # This step, step_arm and step_guest need the files of step_release.
 step_systemd() { EDGERAFT_TEST_RELEASE=$PWD/dist go_test -parallel 3 -skip "^TestHabits|$short_failover" ./integration/systemd/...; }
 
