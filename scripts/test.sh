@@ -187,12 +187,30 @@ step_systemd() { EDGERAFT_TEST_RELEASE=$PWD/dist go_test -parallel 3 -skip "^Tes
 # These two are by far the longest tests, and might begin last in step_systemd.
 step_habits() { go_test_only '^TestHabits' -parallel 2 ./integration/systemd; }
 
+# Three agents of each binary form a cluster, commit writes and go through faults. Each emulated processor has
+# no newer instruction set than its target, so an instruction that a device lacks ends the agent.
 step_arm() {
-	local target qemu cpu status=0
-	for target in armv6:arm arm64:aarch64; do
-		qemu=qemu-${target#*:}-static
-		have "$qemu" || continue
-		EDGERAFT_TEST_BINARY=$PWD/dist/edgeraft-linux-${target%:*} EDGERAFT_TEST_RUNNER=$qemu \
+	local targets target qemu cpu status=0
+	# A target that dist/ lacks fails too.
+	targets=$({ sed -n 's/^all="\(.*\)"$/\1/p' scripts/cross-build.sh | xargs -n 1 && printf '%s\n' dist/edgeraft-linux-*; } | sed 's/.*-linux-//' | sort -u)
+	for target in $targets; do
+		case $target in
+		amd64) qemu='' cpu='' ;;
+		armv5) qemu=qemu-arm-static cpu=arm946 ;; # QEMU's arm926 has an FPU, which many ARMv5 devices lack.
+		armv6) qemu=qemu-arm-static cpu=arm1176 ;;
+		armv7) qemu=qemu-arm-static cpu=cortex-a7 ;;
+		arm64) qemu=qemu-aarch64-static cpu=cortex-a53 ;;
+		mipsle) qemu=qemu-mipsel-static cpu=4Kc ;; # This is MIPS32 release 1 without an FPU.
+		riscv64) qemu=qemu-riscv64-static cpu=sifive-u54 ;;
+		*)
+			echo "no emulator is known for dist/edgeraft-linux-$target; add one to step_arm in scripts/test.sh" >&2
+			status=1
+			continue
+			;;
+		esac
+		[[ -z $qemu ]] || have "$qemu" || continue
+		echo "$target on ${cpu:-this machine}"
+		EDGERAFT_TEST_BINARY=$PWD/dist/edgeraft-linux-$target EDGERAFT_TEST_RUNNER=$qemu QEMU_CPU=$cpu \
 			go_test_only ThreeDevicesConfigured ./integration || status=1
 	done
 	if have qemu-arm-static; then
