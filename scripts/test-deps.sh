@@ -1,13 +1,14 @@
 #!/bin/sh
 # test-deps.sh - install what the tests need besides Go, where it is missing:
 # iproute2, iputils-ping, nftables, avahi-daemon and dbus (discovery, integration), qemu-user-static
-# (the three-process test as ARM code), mmdebstrap, ansible-core, systemd-container and systemd
+# (the three-process test with each binary), mmdebstrap, ansible-core, systemd-container and systemd
 # (integration/systemd), zsh and fish (their completion), python3 and nodejs (the
 # examples in docs), FastAPI, gunicorn and uvicorn (the bank on the web),
 # mosquitto, mosquitto-clients and ejabberd (MQTT; their services are stopped again), e2fsprogs and
 # util-linux (doctor), btrfs-progs (boltlog), sqlite3 (internal/data/filesync), prometheus (metrics; its service is
 # stopped again), chromium and zbar-tools (the web page), podman, runc and skopeo (the container image),
-# qemu-system-arm, kmod, cpio and xz-utils (integration/guest), and the linters of lint.sh.
+# qemu-system-arm, kmod, cpio and xz-utils (integration/guest), gnupg, apt-utils and twine (the files of a release),
+# dnsmasq-base (copies of a card), and the linters of lint.sh.
 # On Debian and its relatives, as root; elsewhere it says what to install,
 # which is a failure only with EDGERAFT_TEST_NO_SKIP=1.
 set -eu

@@ -2,7 +2,7 @@
 # Runs the tests, and installs what they need where it may.
 #
 #   scripts/test.sh            what every change needs, and what CI runs; "quick" means the same
-#   scripts/test.sh full       every test: also the files of a release, all of systemd, 32 bits, ARM emulation and an ARM guest
+#   scripts/test.sh full       every test: also the files of a release, all of systemd, 32 bits, emulation and an ARM guest
 #   scripts/test.sh STEP...    only these steps, such as "lint race"
 #
 # With EDGERAFT_TEST_NO_SKIP=1 a test that cannot run here fails instead of being
@@ -10,6 +10,7 @@
 set -u
 cd "$(dirname "$0")/.." || exit
 source scripts/lib.sh
+source scripts/release-checks.sh
 source scripts/steps.sh
 
 # A program with the race detector would otherwise sleep for a second when it exits.
@@ -130,18 +131,6 @@ as_newcomer() {
 	fi
 }
 
-# check_signed FOLDER checks a release with no other key than the one that it brings.
-check_signed() (
-	cd "$1"
-	gpg --dearmor <edgeraft.asc >public.gpg
-	gpgv --keyring ./public.gpg SHA256SUMS.asc SHA256SUMS
-	sha256sum --quiet --check SHA256SUMS
-	gpgv --keyring ./public.gpg --output Release InRelease
-	grep -q "^ $(sha256sum <Packages | cut -d ' ' -f 1) .* Packages$" Release
-	diff <(grep '\.deb$' SHA256SUMS) <(awk '$1 == "Filename:" { file = $2 } $1 == "SHA256:" { print $2 "  " file }' Packages)
-	test "$(grep -cE '^Architecture: (armhf|arm64|amd64)$' Packages)" -eq 3
-)
-
 # Two builds of a release must have equal bytes, although only the second has a key. The ARMv6 binary has at most 23 MB.
 step_release() {
 	local version
@@ -159,26 +148,8 @@ step_release() {
 		check_signed "$logs/again"
 	)
 	diff dist/SHA256SUMS "$logs/again/SHA256SUMS"
+	check_wheel "$version"
 	lintian --allow-root --fail-on error,warning dist/*_"$version"-1_armhf.deb dist/*_"$version"-1_all.deb
-}
-
-# check_wheel VERSION checks what a package index would show of the wheel in dist/.
-check_wheel() {
-	local wheel=dist/edgeraft-$1-py3-none-any.whl
-	/usr/bin/python3 - "$wheel" "$1" <<-'EOF' || return
-		import importlib.metadata, pathlib, sys, zipfile
-
-		wheel, version = sys.argv[1:]
-		dist = importlib.metadata.PathDistribution(zipfile.Path(wheel, f"edgeraft-{version}.dist-info/"))
-		# The field and the file of the licence have other names since setuptools 77.
-		licence = dist.metadata.get("License-Expression") or dist.metadata.get("License")
-		text = dist.read_text("licenses/LICENSE") or dist.read_text("LICENSE")
-		assert dist.version == version, f"{wheel} has the version {dist.version}, want {version}"
-		assert licence == "Apache-2.0", f"{wheel} has the licence {licence}, want Apache-2.0"
-		assert text == pathlib.Path("LICENSE").read_text(), f"{wheel} lacks the text of LICENSE"
-	EOF
-	have twine || return 0
-	twine --no-color check --strict "$wheel"
 }
 
 # This step, step_arm and step_guest need the files of step_release.
@@ -190,10 +161,9 @@ step_habits() { go_test_only '^TestHabits' -parallel 2 ./integration/systemd; }
 # Three agents of each binary form a cluster, commit writes and go through faults. Each emulated processor has
 # no newer instruction set than its target, so an instruction that a device lacks ends the agent.
 step_arm() {
-	local targets target qemu cpu status=0
-	# A target that dist/ lacks fails too.
-	targets=$({ sed -n 's/^all="\(.*\)"$/\1/p' scripts/cross-build.sh | xargs -n 1 && printf '%s\n' dist/edgeraft-linux-*; } | sed 's/.*-linux-//' | sort -u)
-	for target in $targets; do
+	local binary target qemu cpu status=0
+	for binary in dist/edgeraft-linux-*; do
+		target=${binary##*-}
 		case $target in
 		amd64) qemu='' cpu='' ;;
 		armv5) qemu=qemu-arm-static cpu=arm946 ;; # QEMU's arm926 has an FPU, which many ARMv5 devices lack.
@@ -203,14 +173,14 @@ step_arm() {
 		mipsle) qemu=qemu-mipsel-static cpu=4Kc ;; # This is MIPS32 release 1 without an FPU.
 		riscv64) qemu=qemu-riscv64-static cpu=sifive-u54 ;;
 		*)
-			echo "no emulator is known for dist/edgeraft-linux-$target; add one to step_arm in scripts/test.sh" >&2
+			echo "no emulator is known for $binary; add one to step_arm in scripts/test.sh" >&2
 			status=1
 			continue
 			;;
 		esac
 		[[ -z $qemu ]] || have "$qemu" || continue
 		echo "$target on ${cpu:-this machine}"
-		EDGERAFT_TEST_BINARY=$PWD/dist/edgeraft-linux-$target EDGERAFT_TEST_RUNNER=$qemu QEMU_CPU=$cpu \
+		EDGERAFT_TEST_BINARY=$PWD/$binary EDGERAFT_TEST_RUNNER=$qemu QEMU_CPU=$cpu \
 			go_test_only ThreeDevicesConfigured ./integration || status=1
 	done
 	if have qemu-arm-static; then
