@@ -3,7 +3,7 @@
 
 # check_signed FOLDER checks a release with no other key than the one that it brings.
 check_signed() (
-	cd "$1"
+	cd "$1" || exit
 	gpg --dearmor <edgeraft.asc >public.gpg
 	gpgv --keyring ./public.gpg SHA256SUMS.asc SHA256SUMS
 	sha256sum --quiet --check SHA256SUMS
