@@ -70,9 +70,17 @@ GOARCH=arm GOARM=6 go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {
 		cipher=$dir/tsasm/arm/chacha20/chacha20_arm.s
 		[ ! -f "$cipher" ] || { printf '== %s %s, CRYPTOGAMS\n\n' "$module" "$version"; sed -n '/Copyright/,/-----/s,^// *,,p' "$cipher"; printf '\n'; }
 	done | gzip -9n >"$STAGE/NOTICES.gz"
-mkdir "$STAGE/docs"
-cp -r README.md ARCHITECTURE.md CHANGELOG.md docs "$STAGE/docs/"
-chmod -R u=rwX,go=rX "$STAGE/docs"
+
+# stage_tree FOLDER FILE... gives the copies fixed modes and times, because nfpm keeps those of a tree.
+stage_tree() {
+	tree=$STAGE/$1
+	shift
+	mkdir -p "$tree"
+	cp -r "$@" "$tree/"
+	chmod -R u=rwX,go=rX "$tree"
+	find "$tree" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
+}
+stage_tree docs README.md ARCHITECTURE.md CHANGELOG.md docs
 
 nfpm=$STAGE/nfpm
 go -C packaging/nfpm build -o "$nfpm" github.com/goreleaser/nfpm/v2/cmd/nfpm
@@ -88,9 +96,7 @@ for arch in "$@"; do
 	cp "$DIST/edgeraft-linux-$(target_of "$arch")" "$STAGE/edgeraft"
 	pack packaging/deb/nfpm.yaml edgeraft "$arch"
 done
-mkdir -p "$STAGE/python/edgeraft"
-cp python/edgeraft/*.py python/edgeraft/py.typed "$STAGE/python/edgeraft/"
-chmod -R u=rwX,go=rX "$STAGE/python"
+stage_tree python/edgeraft python/edgeraft/*.py python/edgeraft/py.typed
 pack packaging/python/nfpm.yaml python3-edgeraft all
 wheel=$(echo "$VERSION" | sed 's/~dev\([0-9]*\).*/.dev\1/') # in the form of PEP 440
 scripts/wheel.sh "$wheel" "$DIST"
