@@ -1,7 +1,7 @@
 name: Release
 on:
   push:
-    tags: ["v*"]
+    tags: ["v[0-9]+.[0-9]+.[0-9]+"] # a release candidate would reach every device that upgrades by itself
 permissions:
   contents: read
 jobs:
@@ -23,7 +23,7 @@ jobs:
         with:
           go-version: "1.27" # as in tests.yml
           check-latest: true
-      - run: sudo apt-get update && sudo apt-get install -y python3-pip python3-setuptools python3-wheel gnupg apt-utils
+      - run: sudo apt-get update && sudo apt-get install -y python3-pip python3-setuptools python3-wheel gnupg apt-utils skopeo
       - name: Import the signing key
         env:
           SECRET_KEY: ${{ secrets.SECRET_KEY }}
