@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/internal/sys/mounts"
+	"github.com/edgeraft/edgeraft/internal/test/powercut"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
@@ -127,5 +128,19 @@ func TestANewOverlayIsAnotherInstance(t *testing.T) {
 	first := staged(t, script)
 	if again := Judge(first.Dir); again.Instance != first.Instance || staged(t, script).Instance == first.Instance {
 		t.Errorf("%+v, then %+v", first, again)
+	}
+}
+
+// This file system has unnamed files, but can change the mode only of a named one.
+func TestFUSEIsTriedWithANamedFile(t *testing.T) {
+	testenv.FUSE(t)
+	dir := t.TempDir()
+	share, err := powercut.MountPassthrough(dir, t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer share.Unmount()
+	if v := Judge(dir); len(v.Loses) > 0 {
+		t.Errorf("it loses %q", v.Loses)
 	}
 }

@@ -25,8 +25,8 @@ const (
 // try fills in what a new file shows. Without the right or the room to make one, it shows nothing.
 func (v *Verdict) try(folder *safepath.Dir) {
 	dir := folder.Path() + "/"
-	file, err := os.OpenFile(dir, os.O_RDWR|unix.O_TMPFILE, 0o600)
-	if err != nil { // only file systems with inodes of their own have unnamed files
+	file, err := v.openUnnamed(dir)
+	if err != nil {
 		name := dir + TrialPrefix + strings.ToLower(rand.Text())
 		if file, err = os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600); err != nil {
 			return
@@ -46,6 +46,14 @@ func (v *Verdict) try(folder *safepath.Dir) {
 	if (v.Mount.Type == "overlay" || v.Mount.Type == "") && !v.Unmappable && !hasBlocks(file) && !writesBack(file) {
 		v.Lifetime = InMemory
 	}
+}
+
+// openUnnamed succeeds only on a file system with inodes of its own. FUSE may have unnamed files without those.
+func (v *Verdict) openUnnamed(dir string) (*os.File, error) {
+	if strings.HasPrefix(v.Mount.Type, "fuse") {
+		return nil, errors.ErrUnsupported
+	}
+	return os.OpenFile(dir, os.O_RDWR|unix.O_TMPFILE, 0o600)
 }
 
 func (v *Verdict) note(property string, kept bool) {
