@@ -308,7 +308,6 @@ func TestStandbyThatWasOffIsNotCurrent(t *testing.T) {
 
 func TestFailoversDoNotUseUpCard(t *testing.T) {
 	const size = 12 << 20
-	const limit = 2*size + size/8 // the data and one saved copy, which does not compress, and the changes
 	scene(t, setup{devices: 2}, map[string]int{"db": size}, func(w *world, a, b *device) {
 		for i := range 4 {
 			w.write("db", i*block, 100) // only a has this
@@ -323,7 +322,7 @@ func TestFailoversDoNotUseUpCard(t *testing.T) {
 		}
 		for _, d := range w.devices {
 			alarms := slices.ContainsFunc(d.report.Warnings, func(w api.ServiceWarning) bool { return w.Code != api.WarningDataUnsent })
-			if used, _ := d.card.used(); used >= limit || alarms {
+			if used, _ := d.card.used(); used >= 2*size || alarms {
 				w.fail("%s uses %d bytes for %d of data, and warns of %v", d, used, size, d.report.Warnings)
 			}
 		}

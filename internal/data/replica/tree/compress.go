@@ -19,25 +19,35 @@ const (
 )
 
 // compressor is shared, because it takes a megabyte.
-var compressor struct {
+var compressor = struct {
 	sync.Mutex
-	*flate.Writer
-}
+	writers map[int]*flate.Writer // by level
+}{writers: map[int]*flate.Writer{}}
 
 // Compress appends the compressed form of a batch to head.
 func Compress(head, batch []byte) []byte {
 	if len(batch) == 0 || looksRandom(batch) {
 		return Wrap(head, batch)
 	}
+	if out := deflate(head, batch, flate.BestSpeed); len(out)-len(head) < len(batch) {
+		return out
+	}
+	// BestSpeed stores a block without repetitions as it is, although one such as base64 needs fewer bits.
+	return deflate(head, batch, flate.HuffmanOnly)
+}
+
+func deflate(head, batch []byte, level int) []byte {
 	compressor.Lock()
 	defer compressor.Unlock()
-	if compressor.Writer == nil {
-		compressor.Writer, _ = flate.NewWriter(nil, flate.BestSpeed) // the level is valid
+	w := compressor.writers[level]
+	if w == nil {
+		w, _ = flate.NewWriter(nil, level) // the level is valid
+		compressor.writers[level] = w
 	}
 	out := bytes.NewBuffer(head)
-	compressor.Reset(out)
-	_, _ = compressor.Write(batch) // a bytes.Buffer returns no error
-	_ = compressor.Close()
+	w.Reset(out)
+	_, _ = w.Write(batch) // a bytes.Buffer returns no error
+	_ = w.Close()
 	return out.Bytes()
 }
 
