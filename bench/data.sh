@@ -18,7 +18,8 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 dir=$(mktemp -d)
 trap 'rm -r "$dir"' EXIT
-replica=internal/data/replica
+data=internal/failover/data
+replica=$data/replica
 
 bench() { go test -C bench ./data -run '^$' -benchtime 1x -timeout 2h -bench "$@"; }
 
@@ -54,7 +55,7 @@ faults)
 	go test ./integration -v -run DataFaults -timeout 0 -parallel "${3:-1}" -data-clusters "${3:-1}" -data-faults "${2:?the number of faults}"
 	;;
 storage)
-	go test "./$replica/takeover" -seeds "${2:?the number of seeds}0"
+	go test "./$data/takeover" -seeds "${2:?the number of seeds}0"
 	go test "./$replica/stream" -v -timeout 0 -cut-every 1 -large -seeds "$2" -versions "$2"
 	;;
 simulation)
@@ -70,19 +71,19 @@ arm)
 	GODEBUG=asyncpreemptoff=1 GOARCH=arm GOARM=6 go test -timeout 0 -exec qemu-arm-static "./$replica/stream" -run 'SparseFile|SQLite/steady' -large
 	;;
 planted)
-	plant "a reset without proof" internal/data/sqlite/follower.go 's/!f.seen.provesReset(after)/false/' capture SQLiteSequences -seeds 200
-	plant "a backfill within a snapshot" internal/data/sqlite/snapshot.go 's/if !intact {/if !intact \&\& false {/' capture SQLiteSequences -seeds 200
-	plant "no WAL locks" internal/data/sqlite/group.go 's/Store(locking)/Store(false)/' capture NothingIsLocked
+	plant "a reset without proof" $data/sqlite/follower.go 's/!f.seen.provesReset(after)/false/' capture SQLiteSequences -seeds 200
+	plant "a backfill within a snapshot" $data/sqlite/snapshot.go 's/if !intact {/if !intact \&\& false {/' capture SQLiteSequences -seeds 200
+	plant "no WAL locks" $data/sqlite/group.go 's/Store(locking)/Store(false)/' capture NothingIsLocked
 	plant "an unconfirmed log" $replica/capture/appends.go 's/if confirmed {/if confirmed || true {/' capture Appender
 	plant "no second look" $replica/capture/scanner.go 's/if len(s.dirty) == 0 {/if true {/' stream OneInstant -versions 40
-	plant "confirm before the flush" $replica/journal/journal.go 's/if err := j.out.Flush(); err/if err := error(nil); err/' stream PowerCuts
-	plant "a pack without its flush" internal/data/saved/history/pack.go 's/return d.out.Flush()/return nil/' store 'SurvivesPowerCuts' -migration-cuts 0
-	plant "no packing ahead" internal/data/saved/packer.go 's/paths: index.NewestFiles(b.quota)/paths: nil/' . PointsOutlast
-	plant "age by the time of day" internal/data/saved/room.go 's/k.Runtime() - state.Runtime/time.Since(state.Made)/; s/"slices"/&; "time"/' store OnlyRuntime
+	plant "confirm before the flush" $data/journal/journal.go 's/if err := j.out.Flush(); err/if err := error(nil); err/' stream PowerCuts
+	plant "a pack without its flush" $data/saved/history/pack.go 's/return d.out.Flush()/return nil/' store 'SurvivesPowerCuts' -migration-cuts 0
+	plant "no packing ahead" $data/saved/packer.go 's/paths: index.NewestFiles(b.quota)/paths: nil/' . PointsOutlast
+	plant "age by the time of day" $data/saved/room.go 's/k.Runtime() - state.Runtime/time.Since(state.Made)/; s/"slices"/&; "time"/' store OnlyRuntime
 	plant "a stale -wal" $replica/store/applier.go 's/return a.remove(op.Path)$/return nil/' stream OldHolder
-	plant "no wait for a joining standby" $replica/takeover/tracker.go '/t.bind(current)/d' takeover Simulation
-	plant "losses add up" $replica/takeover/takeover.go 's/ && peer.Version == own.Version//' takeover Simulation
-	plant "no folder ID" app/lock/data.go 's/return d.ID == id && /return /' takeover Simulation
+	plant "no wait for a joining standby" $data/takeover/tracker.go '/t.bind(current)/d' ../takeover Simulation
+	plant "losses add up" $data/takeover/takeover.go 's/ && peer.Version == own.Version//' ../takeover Simulation
+	plant "no folder ID" app/lock/data.go 's/return d.ID == id && /return /' ../takeover Simulation
 	;;
 *)
 	echo "usage: bench/data.sh figures [MB [FILES]] | costs [SCALE [PATTERN]] | slow-card | limits | faults N [CLUSTERS] | storage N | simulation [N [FIRST]] | sqlite [N [FIRST]] | commits | arm | planted" >&2

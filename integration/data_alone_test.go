@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/data/replica"
+	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 )
 
 func TestSavedStateExportsWithoutFolderAndPeers(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/data/replica"
-	"github.com/edgeraft/edgeraft/internal/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
 )
 
 // The photos take more than the cards have free beyond their reserve.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/data/replica"
+	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 )
 
 // notes is a cluster whose program does nothing, so that the test writes its files. The first device runs it.

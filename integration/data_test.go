@@ -16,8 +16,8 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/data/replica"
-	"github.com/edgeraft/edgeraft/internal/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/data/replica"
+	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 )
 
 // Each release is the holder of the other in turn. In the end, what the earlier one has saved is restored.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/data/replica"
+	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 )
 
 // missedWrite is a service of release 0.4 with a holder and a standby.

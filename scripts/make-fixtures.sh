@@ -73,12 +73,13 @@ write() { # prefix
 	if has_seals; then write_ledger "$1"; fi
 	if has_job_terms; then write_job_terms "$1"; fi
 }
-has_services() { [ -d "$revision/internal/service/supervisor" ]; }
+has_failover_folder() { [ -d "$revision/internal/failover" ]; }
+has_services() { has_failover_folder || [ -d "$revision/internal/service/supervisor" ]; }
 has_objects() { [ -d "$revision/app/object" ]; }
 has_queues() { [ -d "$revision/app/queue" ]; }
 has_seals() { [ -e "$revision/python/edgeraft/_meaning.py" ]; }
 has_grants() { [ -d "$revision/internal/grants" ]; }
-has_memory() { [ -d "$revision/internal/service/memory" ]; }
+has_memory() { has_failover_folder || [ -d "$revision/internal/service/memory" ]; }
 has_stopped_parts() { has_memory || [ -e "$revision/internal/service/supervisor/stopped.go" ]; }
 has_job_terms() { grep -qs JobScheduled "$revision/app/api/queues.go"; }
 has_outbox() { [ -d "$revision/app/internal/outbox" ]; }
@@ -203,9 +204,16 @@ write_copies() {
 	tar --format=posix -czf "$1/copies.tar.gz" -C copies .
 }
 # Runs the writer in the testdata of a package as a test of that package in the release.
-write_files() { # package
-	cp "$repository/$1/testdata/write_fixtures_test.go" "$revision/$1"
-	FIXTURES=$repository/$1/testdata/$revision go -C "$revision" test -trimpath -count=1 -run '^TestWriteFixtures$' "./$1" >&2
+write_files() { # package its-path-in-a-release-without-internal/failover
+	writer=$repository/$1/testdata/write_fixtures_test.go
+	if has_failover_folder; then
+		package=$1
+		cp "$writer" "$revision/$package"
+	else
+		package=$2
+		sed '\|/internal/failover"|d; s/failover\.Accepted/service.Accepted/' "$writer" >"$revision/$package/write_fixtures_test.go"
+	fi
+	FIXTURES=$repository/$1/testdata/$revision go -C "$revision" test -trimpath -count=1 -run '^TestWriteFixtures$' "./$package" >&2
 }
 three_voters() { [ "$(on a members list | grep -c voter)" = 3 ]; }
 
@@ -243,15 +251,15 @@ if has_outbox; then
 	write_outbox
 fi
 if has_services; then
-	write_files internal/service/supervisor
+	write_files internal/failover/supervisor internal/service/supervisor
 fi
 if has_objects; then
-	write_copies "$repository/internal/data/replica/store/testdata/$revision"
+	write_copies "$repository/internal/failover/data/replica/store/testdata/$revision"
 elif has_services; then
-	write_files internal/data/replica/stream
+	write_files internal/failover/data/replica/stream internal/data/replica/stream
 fi
 if has_stopped_parts; then
-	write_project "$repository/internal/service/supervisor/testdata/$revision"
+	write_project "$repository/internal/failover/supervisor/testdata/$revision"
 fi
 
 # The rest is for the migration, which only the first release needs.

@@ -195,7 +195,7 @@ type List struct {
 	More    bool // more keys follow the last item; the next query gives the last key as After
 }
 
-// HiddenPrefix is the prefix of keys of edgeraft's own programs (internal/data/filesync). Lists and watches
+// HiddenPrefix is the prefix of keys of edgeraft's own programs (internal/failover/data/filesync). Lists and watches
 // include these keys only if the requested prefix begins with HiddenPrefix, as ls hides dot files.
 const HiddenPrefix = ".edgeraft/"
 

@@ -64,5 +64,5 @@
 //	app/stamp                           deadlines
 //	app/lock/session.go                 sessions
 //	app/client/held/work.go             the loop of a worker
-//	internal/service/runner/worker.go   runs the command of `edgeraft queue work`
+//	internal/failover/runner/worker.go   runs the command of `edgeraft queue work`
 package queue

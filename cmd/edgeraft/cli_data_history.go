@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/client"
-	"github.com/edgeraft/edgeraft/internal/data/replica"
-	"github.com/edgeraft/edgeraft/internal/data/saved"
-	"github.com/edgeraft/edgeraft/internal/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/parse"
 )

@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/app/client"
-	"github.com/edgeraft/edgeraft/internal/data/intake"
-	"github.com/edgeraft/edgeraft/internal/data/replica"
+	"github.com/edgeraft/edgeraft/internal/failover/data/intake"
+	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 	"github.com/edgeraft/edgeraft/internal/sys/spool"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
-	"github.com/edgeraft/edgeraft/internal/service/replication"
+	"github.com/edgeraft/edgeraft/internal/failover/replication"
 )
 
 // agentFolders returns the agent's data_dir and its key, which no folder option may include.

@@ -10,11 +10,11 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
-	"github.com/edgeraft/edgeraft/internal/data/filesync"
+	"github.com/edgeraft/edgeraft/internal/failover/data/filesync"
+	"github.com/edgeraft/edgeraft/internal/failover/runner"
+	"github.com/edgeraft/edgeraft/internal/failover/vip"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/service"
-	"github.com/edgeraft/edgeraft/internal/service/runner"
-	"github.com/edgeraft/edgeraft/internal/service/vip"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/idle"
 )

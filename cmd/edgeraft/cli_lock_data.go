@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/failover/replication"
 	"github.com/edgeraft/edgeraft/internal/service"
-	"github.com/edgeraft/edgeraft/internal/service/replication"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
-	"github.com/edgeraft/edgeraft/internal/service/runner"
+	"github.com/edgeraft/edgeraft/internal/failover/runner"
 	"github.com/edgeraft/edgeraft/internal/sys/executable"
 )
 

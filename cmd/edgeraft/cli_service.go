@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/app/client"
-	"github.com/edgeraft/edgeraft/internal/service/install"
-	"github.com/edgeraft/edgeraft/internal/service/runner"
+	"github.com/edgeraft/edgeraft/internal/failover/install"
+	"github.com/edgeraft/edgeraft/internal/failover/runner"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
-	"github.com/edgeraft/edgeraft/internal/service/control"
+	"github.com/edgeraft/edgeraft/internal/failover/control"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/failover/fence"
 	"github.com/edgeraft/edgeraft/internal/service"
-	"github.com/edgeraft/edgeraft/internal/service/fence"
 )
 
 // errNoSuchService has the only exit code that systemd takes for a failure of ExecCondition=, and not for a no.

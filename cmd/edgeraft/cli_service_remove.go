@@ -4,7 +4,7 @@ import (
 	"context"
 	"flag"
 
-	"github.com/edgeraft/edgeraft/internal/service/install"
+	"github.com/edgeraft/edgeraft/internal/failover/install"
 )
 
 var serviceRemoveCommand = command{

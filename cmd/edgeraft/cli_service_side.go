@@ -5,7 +5,7 @@ import (
 	"errors"
 	"flag"
 
-	"github.com/edgeraft/edgeraft/internal/service/install"
+	"github.com/edgeraft/edgeraft/internal/failover/install"
 )
 
 // parseSide returns install.Neither for any other text than the two answers.

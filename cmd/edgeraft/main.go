@@ -8,9 +8,9 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/edgeraft/edgeraft/internal/compat/unit"
-	"github.com/edgeraft/edgeraft/internal/service/runner"
-	"github.com/edgeraft/edgeraft/internal/service/supervisor"
+	"github.com/edgeraft/edgeraft/internal/failover/compat/unit"
+	"github.com/edgeraft/edgeraft/internal/failover/runner"
+	"github.com/edgeraft/edgeraft/internal/failover/supervisor"
 )
 
 func main() {

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/internal/data/replica"
-	"github.com/edgeraft/edgeraft/internal/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 

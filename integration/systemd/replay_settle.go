@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 	"github.com/edgeraft/edgeraft/internal/service"
-	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 	"github.com/edgeraft/edgeraft/internal/test/partsim"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/discovery"
-	"github.com/edgeraft/edgeraft/internal/service/vip"
+	"github.com/edgeraft/edgeraft/internal/failover/vip"
 )
 
 // ownIPFor is how long the result of a look at the interfaces is used, because an idle agent collects its status all the time.

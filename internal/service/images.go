@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/failover/profile"
 )
 
 // An image may migrate the data when it starts, also through a database in another container. So the definition

@@ -6,8 +6,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/service/conffile"
-	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/failover/conffile"
+	"github.com/edgeraft/edgeraft/internal/failover/profile"
 )
 
 // JobTime is the time within which a part that ends with success counts as a job, unless its settings tell.

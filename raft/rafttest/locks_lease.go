@@ -6,7 +6,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/lock"
-	shipped "github.com/edgeraft/edgeraft/internal/service/lease"
+	shipped "github.com/edgeraft/edgeraft/internal/failover/lease"
 	"github.com/edgeraft/edgeraft/raft"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/edgeraft/edgeraft/app/lock"
-	shipped "github.com/edgeraft/edgeraft/internal/service/lease"
+	shipped "github.com/edgeraft/edgeraft/internal/failover/lease"
 	"github.com/edgeraft/edgeraft/raft"
 )
 

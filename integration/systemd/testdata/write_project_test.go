@@ -38,7 +38,7 @@ type records struct {
 func TestMain(m *testing.M) { systemd.Main(m) }
 
 // scripts/make-fixtures.sh runs this file. It stores the files of a release's real supervisors, for
-// internal/service/supervisor/release_project_test.go.
+// internal/failover/supervisor/release_project_test.go.
 func TestWriteProject(t *testing.T) {
 	release := os.Getenv("RELEASE")
 	files := records{done: "parts.json", doneMark: `"done"`, held: "parts.json", heldMark: `"hold"`}

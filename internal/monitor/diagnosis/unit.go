@@ -5,8 +5,8 @@ import (
 	"os"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/failover/systemd"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
-	"github.com/edgeraft/edgeraft/internal/service/systemd"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
 )
 

@@ -5,9 +5,9 @@ import (
 	"os"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover/fence"
+	"github.com/edgeraft/edgeraft/internal/failover/silence"
 	"github.com/edgeraft/edgeraft/internal/service"
-	"github.com/edgeraft/edgeraft/internal/service/fence"
-	"github.com/edgeraft/edgeraft/internal/service/silence"
 )
 
 const checkSilence = "fenced programs"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"path"
 
-	"github.com/edgeraft/edgeraft/internal/data/filestatus"
+	"github.com/edgeraft/edgeraft/internal/service/filestatus"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 

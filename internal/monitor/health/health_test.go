@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/internal/data/filestatus"
+	"github.com/edgeraft/edgeraft/internal/service/filestatus"
 )
 
 var noon = time.Date(2026, 12, 17, 12, 0, 0, 0, time.Local)

@@ -2,7 +2,7 @@ package health
 
 import (
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/internal/data/filestatus"
+	"github.com/edgeraft/edgeraft/internal/service/filestatus"
 )
 
 // online has the findings of a device whose agent answers. Causes come before their effects.

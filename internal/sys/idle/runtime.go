@@ -4,8 +4,8 @@
 // The rest of what an idle service costs is decided in these places:
 //
 //	internal/sys/tick                        timers
-//	internal/data/replica/capture/quiet.go   searches for changes that have no event
-//	internal/data/replica/holder_upkeep.go   reports
+//	internal/failover/data/replica/capture/quiet.go   searches for changes that have no event
+//	internal/failover/data/replica/holder_upkeep.go   reports
 //	app/client/arrivals.go                   calls that wait
 package idle
 

@@ -45,7 +45,7 @@ func TestRulesComplain(t *testing.T) {
 		{"imports", "raft/a.go", `package raft; import "log/slog"`, "may not import log/slog"},
 		{"imports", "raft/a.go", `package raft; import "math/rand/v2"`, "may not import math/rand/v2"},
 		{"imports", "raft/a.go", `package raft; import "go.etcd.io/bbolt"`, "is pure"},
-		{"imports", "internal/service/lease/a.go", `package lease; import "time"`, "is pure"},
+		{"imports", "internal/failover/lease/a.go", `package lease; import "time"`, "is pure"},
 		{"imports", "boltlog/a.go", `package boltlog; import "` + module + `/raft/rafttest"`, "no lower layer"},
 		{"imports", "raft/a.go", `package raft; import "slices"`, ""},
 		{"imports", "raft/a_test.go", `package raft; import "time"`, ""},

@@ -18,8 +18,8 @@ var layers = [][]part{
 		{"internal/absence"}, {"internal/peercall"}, {"internal/trust"},
 	},
 	{{"internal/reason", "internal/compat/wording"}},
-	{{"internal/data", "internal/compat/undochain"}, {"internal/grants"}, {"internal/compat/firstrelease"}},
-	{{"internal/service", "internal/compat/unit"}},
+	{{"internal/grants"}, {"internal/compat/firstrelease"}},
+	{{"internal/service", "internal/failover"}},
 	{{"internal/monitor", "internal/bridge", "internal/config"}},
 	{{"internal/agent"}},
 	{{"agent"}},
@@ -28,7 +28,7 @@ var layers = [][]part{
 }
 
 // purePackages get time, randomness and I/O from their callers, so that a seed replays each failure.
-var purePackages = []string{coreDir, "internal/service/lease"}
+var purePackages = []string{coreDir, "internal/failover/lease"}
 
 // impureImports includes the packages below these.
 var impureImports = []string{

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	originDir = "internal/data/replica/origin"
-	storeDir  = "internal/data/replica/store"
+	originDir = "internal/failover/data/replica/origin"
+	storeDir  = "internal/failover/data/replica/store"
 )
 
 var (

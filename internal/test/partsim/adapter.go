@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 	"github.com/edgeraft/edgeraft/internal/service"
-	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 )
 
 // This file turns a host into Facts, and an Action into steps.

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover/lease"
+	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 	"github.com/edgeraft/edgeraft/internal/service"
-	"github.com/edgeraft/edgeraft/internal/service/lease"
-	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 )
 
 const (

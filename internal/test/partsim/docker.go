@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 )
 
 var (

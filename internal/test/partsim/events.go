@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/failover/lease"
+	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 	"github.com/edgeraft/edgeraft/internal/service"
-	"github.com/edgeraft/edgeraft/internal/service/lease"
-	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 )
 
 // faults has the events that do not wait for the owner.

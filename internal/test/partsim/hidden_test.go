@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 )
 
 // searchLimit is the number of seeds of which one must fail without a fact.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 )
 
 // judge keeps the plain device. Most exceptions change that device in the way that their text says.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 )
 
 // command is a kind of command for Docker or systemd.

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/failover/lease"
+	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 	"github.com/edgeraft/edgeraft/internal/service"
-	"github.com/edgeraft/edgeraft/internal/service/lease"
-	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 )
 
 // This file has the orderly reboot, and the judge's view of the way home.

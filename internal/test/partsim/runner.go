@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/failover/lease"
+	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 	"github.com/edgeraft/edgeraft/internal/service"
-	"github.com/edgeraft/edgeraft/internal/service/lease"
-	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 	"github.com/edgeraft/edgeraft/raft"
 )
 

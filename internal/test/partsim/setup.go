@@ -3,7 +3,7 @@ package partsim
 import (
 	"slices"
 
-	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 )
 
 // Setup is a service with a data folder.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/internal/service/lease"
-	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+	"github.com/edgeraft/edgeraft/internal/failover/lease"
+	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 )
 
 // lags has the times between a change and the next look.

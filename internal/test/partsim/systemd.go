@@ -3,7 +3,7 @@ package partsim
 import (
 	"slices"
 
-	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 )
 
 // startJobs returns the jobs of one transaction. With a closed gate, the drop-in skips a unit, which counts as a success.

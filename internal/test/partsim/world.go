@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 )
 
 const (

@@ -1,0 +1,24 @@
+package replica
+
+import (
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover/data/takeover"
+)
+
+func TestNoStandbyCopiesFromAHolderThatHasNothingToSend(t *testing.T) {
+	t.Parallel()
+	for trouble, want := range map[error]int{nil: 1, errNoRecentVersion: 0} {
+		holder := &tenure{
+			Config:  Config{MaxLoss: func() time.Duration { return time.Minute }},
+			tracker: takeover.NewTracker(api.DataSet{}, takeover.Version{}, time.Minute, time.Now()),
+			feeds:   map[feedID]*feed{{device: "attic"}: {heard: time.Now().Add(time.Hour)}},
+			trouble: trouble,
+		}
+		if copying, _ := holder.progress(); len(copying) != want {
+			t.Errorf("with %v, the progress is %v", trouble, copying)
+		}
+	}
+}

@@ -1,0 +1,213 @@
+package store
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/failover/data/replica/origin"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/retention"
+	"github.com/edgeraft/edgeraft/internal/failover/data/takeover"
+	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
+)
+
+// The code of these revisions has written the scenes in format 2: scripts/make-histories.sh.
+var sceneRevisions = []string{lab.FourthRelease, "9ce0985b"}
+
+// Each scene has a KEPT state and a chain of restore points.
+var sceneNames = []string{
+	"standby",    // every kind of change, dropped points, a partial KEPT state, an import, and a pending point
+	"replaying",  // a standby that has stopped in the middle of a replay
+	"holder",     // an anchor with its pool; of two files outside of the pool, one was renamed and one appended to
+	"gap",        // a holder whose program has overwritten a block that the pool lacks
+	"closed-gap", // that device as a standby again
+	"lineage",    // a chain across a change of lineage
+	"adopted",    // a holder whose anchor has another lineage than its stored hashes
+}
+
+// scene is an unpacked copy, with what its revision lists and reads after a restart. The paths that are keys
+// are quoted, since not all are UTF-8.
+type scene struct {
+	config  Config
+	Written time.Time
+	Copy    takeover.Copy
+	Folder  map[string]string // the SHA-256 of each file
+	States  []sceneState
+}
+
+type sceneState struct {
+	Point      Point
+	Incomplete []string
+	Entries    map[string]sceneEntry
+}
+
+type sceneEntry struct {
+	Kind           tree.Kind
+	Mode           uint32
+	Size, MTime    int64
+	Target, SHA256 string
+}
+
+func TestScenesOfFormat2OpenWhole(t *testing.T) {
+	testenv.Slow(t)
+	for _, revision := range sceneRevisions {
+		for _, name := range sceneNames {
+			t.Run(revision+"/"+name, func(t *testing.T) {
+				sc := unpackScene(t, revision, name, t.TempDir())
+				sc.visit(t, sc.compare)
+				sc.visit(t, sc.maintain)
+				sc.visit(t, sc.compare)
+			})
+		}
+	}
+}
+
+// unpackScene puts the folder "data" and the directory "private" into dir.
+func unpackScene(t *testing.T, revision, name, dir string) *scene {
+	t.Helper()
+	archive := filepath.Join("testdata", revision, "histories.tar.gz")
+	if out, err := exec.Command("tar", "-xpzf", archive, "--no-same-owner", "--strip-components=2", "-C", dir, "./"+name).CombinedOutput(); err != nil {
+		t.Fatalf("unpack %s: %v: %s", archive, err, out)
+	}
+	layout := tree.Layout{Dirs: []string{dir + "/data"}, Exclude: []string{"*.tmp"}}
+	sc := &scene{config: Config{Layout: layout, Dir: dir + "/private", JournalBytes: 64 << 10, Reserve: 1 << 20}}
+	text, err := os.ReadFile(dir + "/expected.json")
+	check(t, err)
+	check(t, json.Unmarshal(text, sc))
+	sc.rebind(t)
+	return sc
+}
+
+// rebind gives state.json the new path and inode of the folder. It bypasses the Store, so that the format stays.
+func (sc *scene) rebind(t *testing.T) {
+	name := sc.config.Dir + "/state.json"
+	text, err := os.ReadFile(name)
+	check(t, err)
+	var fields map[string]any
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	check(t, decoder.Decode(&fields))
+
+	folder := sc.config.Layout.Dirs[0]
+	var st syscall.Stat_t
+	check(t, syscall.Stat(folder, &st))
+	mark := fields["folders"].([]any)[0].(map[string]any)
+	maps.Copy(mark, map[string]any{"path": folder, "mount": tree.MountOf(folder), "bind": tree.BindOf(folder), "inode": st.Ino})
+
+	delete(fields, "checksum")
+	text, err = json.Marshal(fields)
+	check(t, err)
+	text = bytes.TrimSuffix(text, []byte("}"))
+	check(t, os.WriteFile(name, fmt.Appendf(text, `,"checksum":%d}`, crc32.ChecksumIEEE(text)), 0o600))
+}
+
+// visit opens the Store for one use. The clock shows a minute after the scene was written, so that nothing expires.
+func (sc *scene) visit(t *testing.T, use func(*testing.T, *Store)) {
+	testenv.BubbleAt(t, sc.Written.Add(time.Minute), 3*retention.MaxAge, func(t *testing.T) {
+		s, err := Open(t.Context(), sc.config)
+		check(t, err)
+		defer s.Close()
+		use(t, s)
+	})
+}
+
+func (*scene) maintain(t *testing.T, s *Store) {
+	check(t, s.Maintain(t.Context()))
+	check(t, s.keeper.Expire(t.Context()))
+}
+
+// compare checks the version, the folder and all saved states. It accepts further states, but none that was dropped.
+func (sc *scene) compare(t *testing.T, s *Store) {
+	if s.state.Phase == origin.Authoring { // a holder stores its hashes, by which a renamed file is found
+		check(t, s.Scan(t.Context(), s.Copy().ID))
+		for _, p := range s.keeper.Points() { // and tries to heal what seems to lack one
+			if _, err := s.keeper.Wanted(t.Context(), p.Number, saved.Unasked); !IsFull(err) {
+				check(t, err)
+			}
+		}
+		check(t, s.keeper.Review(t.Context()))
+	}
+	if got := s.Copy(); got.ID != sc.Copy.ID || got.Version != sc.Copy.Version || got.Whole != sc.Copy.Whole || s.Notes().DamagedFile != "" {
+		t.Errorf("the copy is %+v with %+v, want %+v", got, s.Notes(), sc.Copy)
+	}
+	for quoted, want := range sc.Folder {
+		name, err := strconv.Unquote(quoted)
+		check(t, err)
+		if content, err := os.ReadFile(s.Folders().Abs(name)); err != nil || fmt.Sprintf("%x", sha256.Sum256(content)) != want {
+			t.Errorf("the folder has other content in %s: %v", quoted, err)
+		}
+	}
+	listed := map[uint64]Point{}
+	for _, p := range s.keeper.Points() {
+		listed[p.Number] = p
+	}
+	for _, want := range sc.States {
+		if got := listed[want.Point.Number]; pointSummary(got) != pointSummary(want.Point) {
+			t.Errorf("the list has %s, want %s", pointSummary(got), pointSummary(want.Point))
+		}
+		want.compare(t, s)
+		delete(listed, want.Point.Number)
+	}
+	for number, p := range listed {
+		if number < sc.States[len(sc.States)-1].Point.Number {
+			t.Errorf("the list has gained the old state %s", pointSummary(p))
+		}
+	}
+}
+
+// pointSummary leaves out the size, which depends on the format, and the place where the folder was.
+func pointSummary(p Point) string {
+	return fmt.Sprintf("{%d of %v, reason %q, kept %v, partial %v, lacks %q, edit %q}",
+		p.Number, p.Time.UTC(), p.Reason, p.Kept, p.Partial, path.Base(p.Lacks), path.Base(p.Edit))
+}
+
+func (want sceneState) compare(t *testing.T, s *Store) {
+	number := want.Point.Number
+	past, err := s.keeper.OpenSnapshot(t.Context(), number)
+	if err != nil {
+		t.Errorf("state %d: %v", number, err)
+		return
+	}
+	defer past.Close()
+	if !slices.Equal(past.Incomplete, want.Incomplete) {
+		t.Errorf("state %d has the incomplete files %q, want %q", number, past.Incomplete, want.Incomplete)
+	}
+	missing := maps.Clone(want.Entries)
+	for name, e := range past.Index.All() {
+		quoted := strconv.Quote(name)
+		if got, err := readSceneEntry(past, name, e); err != nil || got != want.Entries[quoted] {
+			t.Errorf("state %d has %s as %+v, want %+v: %v", number, quoted, got, want.Entries[quoted], err)
+		}
+		delete(missing, quoted)
+	}
+	if len(missing) > 0 {
+		t.Errorf("state %d lacks %s", number, slices.Sorted(maps.Keys(missing)))
+	}
+}
+
+func readSceneEntry(past *saved.SnapshotReader, name string, e *tree.Entry) (sceneEntry, error) {
+	sum := sha256.New()
+	var block tree.Block
+	for n := range tree.Blocks(e.Size) {
+		if err := past.Read(name, n, &block); err != nil {
+			return sceneEntry{}, fmt.Errorf("block %d: %w", n, err)
+		}
+		sum.Write(block.Within(n, e.Size))
+	}
+	return sceneEntry{Kind: e.Kind, Mode: e.Mode, Size: e.Size, MTime: e.ModTime, Target: e.Target, SHA256: fmt.Sprintf("%x", sum.Sum(nil))}, nil
+}

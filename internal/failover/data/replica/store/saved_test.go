@@ -1,0 +1,237 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/retention"
+	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
+)
+
+// newStandby has a restore point for each of the contents 'o', 'a' and 'b' of its file.
+func newStandby(t *testing.T) *author {
+	a := newAuthor(t, "db")
+	a.handOver()
+	for _, b := range []byte("abc") {
+		a.follow("db", b)
+	}
+	check(t, a.Checkpoint(t.Context()))
+	return a
+}
+
+// firstBytes returns the first byte of that file in each saved state.
+func firstBytes(t *testing.T, s Saved) (all string) {
+	t.Helper()
+	for _, p := range s.States().Points() {
+		past, err := s.States().OpenSnapshot(t.Context(), p.Number)
+		check(t, err)
+		var block tree.Block
+		check(t, past.Read("0/db/file", 0, &block))
+		past.Close()
+		all += string(block[:1])
+	}
+	return all
+}
+
+// Each bubble is one boot, whose clock begins in the year 2000.
+func TestOnlyRuntimeExpiresPoints(t *testing.T) {
+	const day = 24 * time.Hour
+	a := newStandby(t)
+	for _, boot := range []struct {
+		clock, runs time.Duration
+		want        string
+	}{{90 * 365 * day, time.Hour, "oab"}, {0, 4 * day, "oab"}, {0, 3 * day, "b"}, {0, 100 * day, "b"}} {
+		a.Close()
+		testenv.BubbleFor(t, boot.clock+boot.runs+day, func(t *testing.T) {
+			time.Sleep(boot.clock)
+			s, err := Open(t.Context(), a.Config)
+			check(t, err)
+			defer s.Close()
+			time.Sleep(boot.runs)
+			check(t, s.keeper.Expire(t.Context()))
+			check(t, s.Checkpoint(t.Context()))
+			if got := firstBytes(t, s); got != boot.want {
+				t.Errorf("after %+v, the points have %q", boot, got)
+			}
+		})
+		a.open(a.Config)
+	}
+}
+
+func TestStatesNeedNothingButTheHistory(t *testing.T) {
+	a := newStandby(t)
+	a.Close()
+	for _, name := range []string{a.folder, a.Dir + "/" + hashesName, a.Dir + "/" + stateName} {
+		check(t, os.RemoveAll(name))
+	}
+	s, err := OpenSaved(a.Config)
+	check(t, err)
+	defer s.Close()
+	check(t, s.States().Drop(t.Context(), s.States().Points()[1].Number))
+	if got := firstBytes(t, s); got != "ob" {
+		t.Errorf("the points have %q", got)
+	}
+}
+
+func TestDroppedPointDoesNotReturn(t *testing.T) {
+	a := newStandby(t)
+	a.follow("db", 'd')
+	dropped := a.keeper.Points()[3].Number
+	check(t, a.keeper.Drop(t.Context(), dropped))
+	a.reopen()
+	a.follow("db", 'e')
+	if got := firstBytes(t, a); got != "oabd" || a.keeper.HasPoint(dropped) {
+		t.Errorf("%+v have %q", a.keeper.Points(), got)
+	}
+}
+
+func TestReplayPacksWhatIsBorrowed(t *testing.T) {
+	a := newStandby(t)
+	a.CopyBytes = 1
+	a.reopen()
+	a.follow("db", 'd')
+	if p := a.keeper.Points()[3]; p.Borrowed != tree.BlockSize {
+		t.Fatalf("the point is %+v", p)
+	}
+	a.reopen()
+	if got := firstBytes(t, a); got != "oabc" || !a.keeper.Points()[3].StandsAlone() {
+		t.Errorf("%+v have %q", a.keeper.Points(), got)
+	}
+}
+
+func TestStateOfOtherFoldersIsOnlyExported(t *testing.T) {
+	a := newStandby(t)
+	a.Layout.Dirs = []string{t.TempDir(), a.folder}
+	a.reopen()
+	err := a.Restorable(t.Context(), a.keeper.Points()[0].Number, saved.Standby)
+	if got := firstBytes(t, a); !strings.HasPrefix(got, "oab") || !strings.Contains(fmt.Sprint(err), "other folders") {
+		t.Errorf("the points have %q, and a restore says: %v", got, err)
+	}
+}
+
+func TestMigrationWaitsForRoom(t *testing.T) {
+	for _, name := range []string{"standby", "holder"} {
+		t.Run(name, func(t *testing.T) {
+			card := lab.NewCard(t, t.TempDir(), 96)
+			sc := unpackScene(t, lab.FourthRelease, name, card.Dir)
+			_, sc.config.Reserve, _ = free(card.Dir)
+			sc.visit(t, func(t *testing.T, s *Store) {
+				time.Sleep(2 * retention.MaxAge)
+				sc.maintain(t, s)
+				if err := s.makeRoom(s.Dir, demand{bytes: 1}); !IsFull(err) || s.keeper.MigrationNeeds() == 0 {
+					t.Errorf("the migration needs %d bytes, and new data gets %v", s.keeper.MigrationNeeds(), err)
+				}
+			})
+			sc.visit(t, sc.compare)
+			sc.config.Reserve = 1
+			sc.visit(t, sc.maintain)
+			sc.visit(t, sc.compare)
+			sc.expectAlone(t)
+		})
+	}
+}
+
+// expectAlone checks that the migration is over, and reads all states without the files.
+func (sc *scene) expectAlone(t *testing.T) {
+	check(t, os.RemoveAll(sc.config.Layout.Dirs[0]))
+	check(t, os.Mkdir(sc.config.Layout.Dirs[0], 0o700))
+	check(t, os.Chmod(sc.config.Layout.Dirs[0], 0o755)) // an old import takes the modes of its directories from here
+	saved, err := OpenSaved(sc.config)
+	check(t, err)
+	defer saved.Close()
+	s := saved.(*Store)
+	if s.keeper.Migrating() || s.keeper.HasOlder() {
+		t.Error("the old restore points remain")
+	}
+	for _, want := range sc.States {
+		want.compare(t, s)
+	}
+}
+
+func TestOlderStatesOpenWithoutAWrite(t *testing.T) {
+	for _, name := range []string{"standby", "replaying"} {
+		sc := unpackScene(t, lab.FourthRelease, name, t.TempDir())
+		saved, err := OpenSaved(sc.config)
+		check(t, err)
+		for _, want := range sc.States {
+			want.compare(t, saved.(*Store))
+		}
+		saved.Close()
+	}
+}
+
+func TestHolderGetsAllRoomBack(t *testing.T) {
+	a := newStandby(t)
+	a.start()
+	for _, p := range a.keeper.Points() {
+		check(t, a.keeper.Drop(t.Context(), p.Number))
+	}
+	check(t, a.keeper.Expire(t.Context()))
+	if usage := a.keeper.Usage(); usage.Bytes > 0 {
+		t.Errorf("the history takes %+v", usage)
+	}
+}
+
+// Without that, each further write of the program would need another fetch.
+func TestChangingFileOfAnOlderPointIsPacked(t *testing.T) {
+	sc := unpackScene(t, lab.FourthRelease, "gap", t.TempDir())
+	sc.config.CopyBytes = 1
+	sc.visit(t, func(t *testing.T, s *Store) {
+		before, err := s.keeper.Wanted(t.Context(), s.keeper.Points()[len(s.keeper.Points())-1].Number, saved.Asked)
+		check(t, err)
+		check(t, os.WriteFile(s.Folders().Abs(string(before.Blocks[0].Path)), nil, 0o600))
+		if after, err := s.keeper.Wanted(t.Context(), s.keeper.Points()[len(s.keeper.Points())-1].Number, saved.Asked); len(after.Blocks) != len(before.Blocks) {
+			t.Errorf("%d blocks are wanted instead of %d: %v", len(after.Blocks), len(before.Blocks), err)
+		}
+	})
+}
+
+// The point of a takeover is the newest one while the data rests, so it outlives its week.
+func TestContentOfAnOldPointGetsANewOne(t *testing.T) {
+	testenv.BubbleFor(t, 3*retention.MaxAge, func(t *testing.T) {
+		a := newStandby(t)
+		a.start()
+		a.handOver()
+		time.Sleep(2 * retention.MaxAge)
+		a.follow("db", 'd')
+		a.follow("db", 'e')
+		check(t, a.keeper.Expire(t.Context()))
+		if got := firstBytes(t, a); got != "cd" {
+			t.Errorf("the points have %q", got)
+		}
+	})
+}
+
+func TestUniqueContentIsSavedAgainAfterADrop(t *testing.T) {
+	a := newStandby(t)
+	first := a.keeper.Points()[0].Number
+	if err := a.Restore(t.Context(), first, authoredID+".1", func() error { return os.ErrDeadlineExceeded }); err == nil {
+		t.Fatal("the restore has ignored its commit")
+	}
+	check(t, a.emptyJournal())
+	check(t, a.keeper.Drop(t.Context(), a.keeper.Points()[3].Number))
+	check(t, a.Restore(t.Context(), first, authoredID+".2", func() error { return nil }))
+	if got := firstBytes(t, a); got != "oabc" {
+		t.Errorf("the points have %q", got)
+	}
+}
+
+func TestWriteJustBeforeAReplayIsNoDamage(t *testing.T) {
+	a := newStandby(t)
+	a.CopyBytes = 1
+	a.reopen()
+	a.follow("db", 'd')
+	check(t, os.WriteFile(a.folder+"/db/file", blockOf('x'), 0o644))
+	if err := a.replay(t.Context()); !errors.Is(err, errChangedOutside) {
+		t.Errorf("the replay says: %v", err)
+	}
+	a.reopen()
+	a.expectNoBlame()
+}

@@ -1,0 +1,180 @@
+package stream
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/failover/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/failover/data/takeover"
+	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
+)
+
+// released is what the code of a release wrote (scripts/make-fixtures.sh). A standby with files of its own
+// has received three versions. It has kept its files, the first version is a restore point, the second is
+// in the folder, and the third only in the journal.
+type released struct {
+	root string // has before, standby and holder, each with the folder data
+
+	Calls           [][2][]byte // request and answer
+	Versions        []string    // as describe lists them
+	Standby, Holder takeover.Copy
+}
+
+func unpackRelease(t *testing.T) released {
+	testenv.Root(t) // for the owners of the files
+	r := released{root: t.TempDir()}
+	check(t, exec.Command("tar", "-xzf", filepath.Join("testdata", lab.ThirdRelease, "data.tar.gz"), "-C", r.root).Run())
+	text, err := os.ReadFile(r.root + "/record.json")
+	check(t, errors.Join(err, json.Unmarshal(text, &r)))
+	return r
+}
+
+// open opens the Store of one device of the fixture.
+func (r released) open(t *testing.T, device string) *pair {
+	p := &pair{TB: t, to: filepath.Join(r.root, device, "data")}
+	p.config = store.Config{
+		Layout: tree.Layout{Dirs: []string{p.to}, Exclude: []string{"*.tmp"}, Owners: tree.ByName},
+		Dir:    filepath.Join(r.root, device, "private"), Reserve: 1 << 20,
+	}
+	if device != "before" {
+		p.relocate()
+	}
+	t.Cleanup(p.close)
+	p.reopen()
+	return p
+}
+
+// relocate undoes what storing the fixture has changed: the place of the folder, also in the paths of the
+// kept files, and the age of the restore points.
+func (p *pair) relocate() {
+	var folder syscall.Stat_t
+	name := p.config.Dir + "/state.json"
+	state, err := os.ReadFile(name)
+	check(p, errors.Join(err, syscall.Stat(p.to, &folder)))
+	place := fmt.Appendf(nil, `"path":%q,"mount":%q,"inode":%d`, p.to, tree.MountOf(p.to), folder.Ino)
+	check(p, os.WriteFile(name, regexp.MustCompile(`"path":.*"inode":\d+`).ReplaceAllLiteral(state, place), 0o600))
+	const move = `for set in "$0"/kept/*Z; do [ ! -d "$set" ] || { from=$(find "$set" -name data -type d) && mkdir -p "$set$1" && mv -T "$from" "$set$1"; }; done`
+	check(p, exec.Command("sh", "-c", move, p.config.Dir, p.to).Run())
+	points, err := filepath.Glob(p.config.Dir + "/points/*")
+	check(p, err)
+	for _, point := range points {
+		check(p, os.Chtimes(point, time.Time{}, time.Now()))
+	}
+}
+
+func (p *pair) expectCopy(want takeover.Copy) {
+	p.Helper()
+	got := p.store.Copy()
+	if got.ID != want.ID || got.Version != want.Version || got.Safe != want.Safe || !got.Whole || !got.Time.Equal(want.Time) {
+		p.Errorf("the copy is %+v, want %+v", got, want)
+	}
+}
+
+func TestStandbyOfReleaseOpensWhole(t *testing.T) {
+	r := unpackRelease(t)
+	if describe(t, r.root+"/standby/data") != r.Versions[1] {
+		t.Fatal("the folder of the fixture does not have the second version")
+	}
+	p := r.open(t, "standby")
+	check(t, p.store.Scan(t.Context(), dataID)) // compares the content with the stored sums
+	p.expectCopy(r.Standby)
+	p.expect(r.Versions[2])
+
+	points := p.store.States().Points()
+	first := slices.IndexFunc(points, func(point store.Point) bool { return !point.Kept })
+	if first < 0 {
+		t.Fatalf("the restore points are %+v", points)
+	}
+	check(t, p.store.Restore(t.Context(), points[first].Number, "restored", committed))
+	p.expect(r.Versions[0])
+
+	// The kept files are a saved state, which a restore lays over the data.
+	kept := slices.IndexFunc(points, func(point store.Point) bool { return point.Kept && point.Partial && point.Size > 0 })
+	if kept < 0 {
+		t.Fatalf("the saved states are %+v", points)
+	}
+	check(t, p.store.Restore(t.Context(), points[kept].Number, "restored.again", committed))
+	if own, err := os.ReadFile(p.to + "/own"); string(own) != "only here" {
+		t.Errorf("the kept file has %q: %v", own, err)
+	}
+	check(t, p.store.States().Drop(t.Context(), points[kept].Number))
+	if p.store.KeptSets() != "" {
+		t.Error("the kept files outlast their drop")
+	}
+}
+
+func TestHolderOfReleaseStartsOnItsFiles(t *testing.T) {
+	r := unpackRelease(t)
+	check(t, writeAt(r.root+"/holder/data/db", 4, []byte(", and written until the upgrade")))
+	if got := r.open(t, "holder").store.Copy(); got.ID != r.Holder.ID || got.Version != r.Holder.Version || !got.Whole {
+		t.Errorf("the copy is %+v, want %+v", got, r.Holder)
+	}
+}
+
+// A holder of the release can feed this standby. Both directions have the same messages as then, so this
+// holder can also feed a standby of the release.
+func TestStreamOfRelease(t *testing.T) {
+	r := unpackRelease(t)
+	p := r.open(t, "before")
+	check(t, p.store.Scan(t.Context(), dataID))
+	receiver := &Receiver{Store: p.store, Wear: new(Wear), Accept: func(context.Context, string, Offer) error { return nil }}
+	kinds := map[string]bool{}
+	for _, call := range r.Calls {
+		req, _ := decodeLosslessly[request](t, call[0])
+		kinds[req.Kind] = true
+		answered, err := receiver.Serve(t.Context(), "holder", call[0])
+		check(t, err)
+		if got, want := meaningOf(t, req.Kind, answered), meaningOf(t, req.Kind, call[1]); !slices.Equal(got, want) {
+			t.Errorf("the answer to call %d (%s) is %.200q, want %.200q", req.Seq, req.Kind, got, want)
+		}
+	}
+	if len(kinds) != 5 {
+		t.Errorf("the fixture has only requests of the kinds %v", kinds)
+	}
+	p.expectCopy(r.Standby)
+	p.expect(r.Versions[2])
+}
+
+// decodeLosslessly decodes a message, and checks that its head is encoded in the same way again.
+func decodeLosslessly[Head any](t *testing.T, message []byte) (head Head, body []byte) {
+	t.Helper()
+	body, err := decode(message, &head)
+	check(t, err)
+	line, err := encode(head, nil)
+	if check(t, err); !bytes.HasPrefix(message, line) {
+		t.Errorf("%.300q is encoded as %q", message, line)
+	}
+	return head, body
+}
+
+// meaningOf makes answers comparable. The entries of a list have no order.
+func meaningOf(t *testing.T, kind string, message []byte) (lines []string) {
+	t.Helper()
+	a, body := decodeLosslessly[answer](t, message)
+	if kind != kindList {
+		return []string{fmt.Sprintf("%+v %x", a, body)}
+	}
+	puts, err := tree.Decode(body)
+	check(t, err)
+	for i, content := range wordsOf(a.Contents) {
+		lines = append(lines, fmt.Sprintf("%+v %x", puts[i], content))
+	}
+	slices.Sort(lines)
+	return lines
+}
+
+// committed stands for a cluster that takes the ID of a restore.
+func committed() error { return nil }
