@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/integration/systemd"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
@@ -113,7 +114,7 @@ func newComposeBench(b *testing.B, release string) *composeBench {
 		}
 		card := lab.NewCard(b, b.TempDir(), 2048+int(4*size>>20))
 		c.cards[m] = card
-		for dir, inside := range map[string]string{"/config": "/srv/config", "/state": service.DataDir, "/agent": "/var/lib/edgeraft"} {
+		for dir, inside := range map[string]string{"/config": "/srv/config", "/state": failover.DataDir, "/agent": "/var/lib/edgeraft"} {
 			c.run("mkdir", card.Dir+dir)
 			m.Command.Args = append(m.Command.Args, "--bind="+card.Dir+dir+":"+inside)
 		}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/integration/systemd"
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/failover"
 )
 
 // programs is where bench/programs.sh installs Home Assistant and Zigbee2MQTT.
@@ -29,7 +29,7 @@ func newProgramSite(b *testing.B) *programSite {
 		card := lab.NewCard(b, b.TempDir(), 2048)
 		s.cards[m] = card
 		m.Command.Args = append(m.Command.Args, "--bind-ro="+programs)
-		for _, dir := range []string{"/home", "/srv", "/opt/zigbee2mqtt", "/var/lib/edgeraft", service.DataDir} {
+		for _, dir := range []string{"/home", "/srv", "/opt/zigbee2mqtt", "/var/lib/edgeraft", failover.DataDir} {
 			if err := os.MkdirAll(card.Dir+dir, 0o755); err != nil {
 				b.Fatal(err)
 			}

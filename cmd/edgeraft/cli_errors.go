@@ -11,6 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/agent"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/vip"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
@@ -68,7 +69,7 @@ func fail(stderr io.Writer, c *command, err error) int {
 		prefix += " " + c.name
 		help = prefix + " --help"
 	}
-	text := service.Reveal(err) // it comes from what this user may read
+	text := failover.Reveal(err) // it comes from what this user may read
 	switch {
 	case errors.Is(err, context.Canceled):
 		text = "interrupted: " + text

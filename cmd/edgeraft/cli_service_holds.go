@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/fence"
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 // errNoSuchService has the only exit code that systemd takes for a failure of ExecCondition=, and not for a no.
@@ -20,7 +20,7 @@ var serviceHoldsCommand = command{
 	example: "edgeraft service holds postgresql || exit",
 	define: withoutFlags(func(_ context.Context, inv *invocation) error {
 		name := strings.TrimSuffix(inv.args[0], ".service")
-		if !slices.Contains(service.AcceptedNames(), name) {
+		if !slices.Contains(failover.AcceptedNames(), name) {
 			complain(inv.stderr, "edgeraft service holds", "this device has no service "+name+"; see: edgeraft service")
 			return errNoSuchService
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -66,7 +67,7 @@ func TestWrongFirstDevice(t *testing.T) {
 		}
 		attic.Says("redis-cli set unsaved-word 1")
 		cellar.Says(fmt.Sprintf("edgeraft data restore %s --yes --id %d && %s", name, states[i].ID, keys), "2000 keys")
-		kitchen.Says("grep -r unsaved-word " + service.DataStateDir(name)) // Redis has saved it, and the restoring device has got that
+		kitchen.Says("grep -r unsaved-word " + failover.DataStateDir(name)) // Redis has saved it, and the restoring device has got that
 		s.Holder(name)
 	})
 	s.step("the only current copy", func() {
@@ -95,7 +96,7 @@ func TestWrongFirstDevice(t *testing.T) {
 		})
 		kitchen.refuses("edgeraft service add "+name+" --data /var/lib/redis", "would start on the older data of")
 		attic.Says("systemctl disable redis-server && edgeraft service remove " + name + " && ! redis-cli ping")
-		kitchen.Says("dpkg --purge edgeraft && test -d "+service.DataStateDir(name)+" && redis-cli dbsize", service.DataDir+" stays", "2002")
+		kitchen.Says("dpkg --purge edgeraft && test -d "+failover.DataStateDir(name)+" && redis-cli dbsize", failover.DataDir+" stays", "2002")
 	})
 }
 

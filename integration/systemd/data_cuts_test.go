@@ -9,8 +9,8 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 var cutCount = flag.Int("cuts", 2, "the number of power cuts under MariaDB; the full form is 20")
@@ -42,13 +42,13 @@ func (s *Site) logRoom(name, folder string) (data, most int) {
 	for _, m := range s.Machines {
 		var room int
 		lab.Eventually(s.T, "du on "+m.Name(), SiteTime, func() error { // files may vanish under it
-			out, err := m.Shell("du --summarize --block-size=1 " + service.DataDir)
+			out, err := m.Shell("du --summarize --block-size=1 " + failover.DataDir)
 			if err == nil {
 				_, err = fmt.Sscan(out, &room)
 			}
 			return err
 		})
-		s.T.Logf("%s has %d bytes in %s", m.Name(), room, service.DataDir)
+		s.T.Logf("%s has %d bytes in %s", m.Name(), room, failover.DataDir)
 		most = max(most, room)
 	}
 	list := s.Machines[0].Says("edgeraft data list " + name)

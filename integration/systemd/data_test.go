@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
@@ -125,7 +126,7 @@ func TestDataOfRealServices(t *testing.T) {
 		for _, name := range names {
 			s.Holder(name, one, two)
 		}
-		t.Log(voter.Says("edgeraft service status; test ! -e "+service.DataDir, "s behind"))
+		t.Log(voter.Says("edgeraft service status; test ! -e "+failover.DataDir, "s behind"))
 	})
 	s.step("power cut", func() {
 		cut, _ := strconv.Atoi(one.Says("date +%s"))

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/test/partsim"
 )
 
@@ -41,7 +41,7 @@ func (m *Machine) peek(path string) string {
 	return string(text)
 }
 
-func (p *player) runFile(name string) string { return service.RuntimeDir + "/" + p.Name + "/" + name }
+func (p *player) runFile(name string) string { return failover.RuntimeDir + "/" + p.Name + "/" + name }
 
 func (p *player) gateOpen(m *Machine) bool {
 	_, err := os.Stat(m.path(p.runFile("open")))
@@ -49,7 +49,7 @@ func (p *player) gateOpen(m *Machine) bool {
 }
 
 func (p *player) sliceFrozen() bool {
-	return strings.Contains(p.home.peek("/sys/fs/cgroup/edgeraft.slice/"+service.Slice(p.Name)+"/cgroup.events"), "frozen 1")
+	return strings.Contains(p.home.peek("/sys/fs/cgroup/edgeraft.slice/"+failover.Slice(p.Name)+"/cgroup.events"), "frozen 1")
 }
 
 // look returns the programs by their part, and whether the supervisor has Compose at work.

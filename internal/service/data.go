@@ -4,19 +4,15 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
+	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
-
-// DataDir has the journal and the restore points of each service with replicated folders.
-const DataDir = "/var/lib/edgeraft-data"
 
 // The default and the limits of --max-loss.
 const (
@@ -25,35 +21,13 @@ const (
 	maxMaxLoss     = 24 * time.Hour
 )
 
-// DataStateDir returns the private directory of a service's data. It may be a symbolic link to another disk.
-func DataStateDir(name string) string { return filepath.Join(DataDir, name) }
-
 // MaxLoss returns the age of the oldest change that a current standby may lack.
 func MaxLoss(s Spec) time.Duration {
 	return cmp.Or(time.Duration(s.MaxLossMS)*time.Millisecond, DefaultMaxLoss)
 }
 
-// DataLayout returns the replicated folders of a service.
-func DataLayout(s Spec) tree.Layout {
-	l := tree.Layout{Dirs: s.Data, Exclude: s.Exclude, Owners: tree.ByName}
-	if s.Compose != "" {
-		l.Owners = tree.ByNumber
-	}
-	return l
-}
-
 // Folders returns the folders of --files and --data.
 func Folders(s Spec) []string { return slices.Concat(s.Files, s.Data) }
-
-// SameFolder reports whether two paths lead to one folder, through symbolic links or bind mounts.
-func SameFolder(one, other string) bool {
-	a, err := os.Stat(one)
-	if err != nil {
-		return false
-	}
-	b, err := os.Stat(other)
-	return err == nil && os.SameFile(a, b)
-}
 
 // ValidateData checks the options of replicated folders. It also serves plain locks.
 func ValidateData(s Spec) error {
@@ -68,7 +42,27 @@ func ValidateData(s Spec) error {
 			return fmt.Errorf("--data %s overlaps with --files %s", folder, s.Files[i])
 		}
 	}
-	return DataLayout(s).Check()
+	return validateLayout(s)
+}
+
+// validateLayout refuses invalid patterns and folders that overlap. It does not look at the disk.
+func validateLayout(s Spec) error {
+	if len(s.Data) > MaxFolders {
+		return fmt.Errorf("--data takes up to %d folders", MaxFolders)
+	}
+	for _, pattern := range s.Exclude {
+		if _, err := path.Match(pattern, ""); err != nil || strings.Trim(pattern, "/") == "" {
+			return fmt.Errorf("invalid pattern %q for --exclude", pattern)
+		}
+	}
+	for i, outer := range s.Data {
+		for j, inner := range s.Data {
+			if i != j && fspath.Within(inner, outer) {
+				return fmt.Errorf("the folder %s includes %s; give only the first", outer, inner)
+			}
+		}
+	}
+	return nil
 }
 
 // DescribeProgress returns the state of a standby's data for people.

@@ -61,18 +61,3 @@ func TestConflict(t *testing.T) {
 		t.Error(err)
 	}
 }
-
-// A kill of redis must not reach redis-server.
-func TestSlicesDoNotNest(t *testing.T) {
-	if got := Slice("redis-server@1"); got != `edgeraft-redis\x2dserver\x401.slice` {
-		t.Error(got)
-	}
-}
-
-func TestAcceptedFormat(t *testing.T) {
-	text, err := Accepted{Spec: wiki(func(s *Spec) { s.Stopped, s.Version = true, 9 }), Agent: "/s", Follow: true}.Encode()
-	const want = `{"format":1,"spec":{"name":"wiki","units":["postgresql@15-main.service"],"files":["/srv/wiki"],"address":"10.0.0.5/24"},"agent":"/s","follow":true}`
-	if got := strings.Join(strings.Fields(string(text)), ""); got != want || err != nil {
-		t.Errorf("%s, %v", got, err)
-	}
-}

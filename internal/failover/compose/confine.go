@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/failover"
 )
 
 // labelRestartDelay has the user's deploy.restart_policy.delay.
@@ -30,7 +30,7 @@ func confine(resolved []byte, name string) ([]byte, error) {
 			labels[labelRestartDelay] = delay
 		}
 		part["restart"] = "no"
-		part["cgroup_parent"] = service.Slice(name)
+		part["cgroup_parent"] = failover.Slice(name)
 		delete(part, "profiles") // only the enabled ones are in the output
 		if deploy, ok := part["deploy"].(map[string]any); ok {
 			delete(deploy, "restart_policy")

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
@@ -95,7 +96,7 @@ func (p *Project) Reread(ctx context.Context, made []HandMade, known reconcile.M
 	if next, resolved, err = p.reread(ctx); err != nil {
 		return nil, nil, err
 	}
-	accepted, err := service.LoadAccepted(p.spec.Name) // --accept does not restart the supervisor
+	accepted, err := failover.LoadAccepted(p.spec.Name) // --accept does not restart the supervisor
 	if err != nil {
 		return nil, nil, err
 	}

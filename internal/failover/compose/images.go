@@ -6,8 +6,8 @@ import (
 	"errors"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 // Images returns the images that the files name.
@@ -17,7 +17,7 @@ func (p *Project) Images(ctx context.Context) (used []api.UsedImage, err error) 
 		if err != nil {
 			return nil, err
 		}
-		used = append(used, service.ImageOf(part, p.programOf(part, found, p.Reference(part))))
+		used = append(used, failover.ImageOf(part, p.programOf(part, found, p.Reference(part))))
 	}
 	return used, nil
 }
@@ -55,7 +55,7 @@ type imageFinder struct {
 
 func (f *imageFinder) describe(part string, found image, reference string) reconcile.Image {
 	program := f.project.programOf(part, found.knownAs(f.notes[part].Image), reference)
-	return reconcile.Image{ID: found.ID, Reference: plainReference(reference), Digest: program.Digest, Used: service.ImageOf(part, program)}
+	return reconcile.Image{ID: found.ID, Reference: plainReference(reference), Digest: program.Digest, Used: failover.ImageOf(part, program)}
 }
 
 // find takes a name or an ID.

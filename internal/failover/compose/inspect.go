@@ -9,21 +9,21 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/conffile"
 	"github.com/edgeraft/edgeraft/internal/failover/profile"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
-// Inspect is that of a service.Resource. kept is as in a reconcile.Plan.
-func (p *Project) Inspect(ctx context.Context, files *conffile.Reader, kept map[string]reconcile.Image) (found service.Inspection, err error) {
+// Inspect is that of a failover.Resource. kept is as in a reconcile.Plan.
+func (p *Project) Inspect(ctx context.Context, files *conffile.Reader, kept map[string]reconcile.Image) (found failover.Inspection, err error) {
 	if err := p.findDockerRoot(ctx); err != nil {
 		return found, err
 	}
 	for _, name := range p.Parts() {
 		installed, err := p.nextImage(ctx, name, kept[name])
 		if err != nil {
-			return service.Inspection{}, err
+			return failover.Inspection{}, err
 		}
 		part := p.describe(name)
 		part.Program = p.programOf(name, installed, p.Reference(name))
@@ -31,11 +31,11 @@ func (p *Project) Inspect(ctx context.Context, files *conffile.Reader, kept map[
 		p.addFiles(&part, files)
 		lacks, err := p.lackingContainers(ctx, name)
 		if err != nil {
-			return service.Inspection{}, err
+			return failover.Inspection{}, err
 		}
 		part.Lacks = append(part.Lacks, lacks...)
 		found.Parts = append(found.Parts, part)
-		if err := service.Missing(p.devices(name)); err != nil {
+		if err := failover.Missing(p.devices(name)); err != nil {
 			found.Unplugged = append(found.Unplugged, err)
 		}
 	}
@@ -85,34 +85,34 @@ func (p *Project) devices(parts ...string) (paths []string) {
 }
 
 // Survey looks at the project before it is accepted. An error means that it cannot run under a supervisor.
-func (p *Project) Survey(ctx context.Context) (service.Survey, error) {
+func (p *Project) Survey(ctx context.Context) (failover.Survey, error) {
 	info, err := get[engineInfo](ctx, "/info")
 	if err != nil {
-		return service.Survey{}, err
+		return failover.Survey{}, err
 	}
 	if info.CgroupDriver != "systemd" {
-		return service.Survey{}, fmt.Errorf(`dockerd uses the cgroup driver %s, so edgeraft could not end its containers; `+
+		return failover.Survey{}, fmt.Errorf(`dockerd uses the cgroup driver %s, so edgeraft could not end its containers; `+
 			`add "exec-opts": ["native.cgroupdriver=systemd"] to /etc/docker/daemon.json`, info.CgroupDriver)
 	}
 	if _, err := p.Images(ctx); err != nil {
-		return service.Survey{}, err
+		return failover.Survey{}, err
 	}
 	if _, err := p.sideImages(ctx); err != nil {
-		return service.Survey{}, err
+		return failover.Survey{}, err
 	}
 	all, err := p.containers(ctx)
 	if err != nil {
-		return service.Survey{}, err
+		return failover.Survey{}, err
 	}
-	survey := service.Survey{Active: slices.ContainsFunc(all, container.alive), Devices: p.devices(p.Parts()...), Traces: p.traces(ctx, all, info.DockerRootDir)}
+	survey := failover.Survey{Active: slices.ContainsFunc(all, container.alive), Devices: p.devices(p.Parts()...), Traces: p.traces(ctx, all, info.DockerRootDir)}
 	for i, name := range p.Parts() {
 		if survey.Traces[i].Added, err = p.addedFiles(ctx, name, all); err != nil {
-			return service.Survey{}, err
+			return failover.Survey{}, err
 		}
 	}
 	for _, c := range all {
-		if owner := c.Labels[labelService]; owner != "" && owner != p.spec.Name && slices.Contains(service.AcceptedNames(), owner) {
-			return service.Survey{}, fmt.Errorf("the Compose project %s belongs to the service %s", p.config.Name, owner)
+		if owner := c.Labels[labelService]; owner != "" && owner != p.spec.Name && slices.Contains(failover.AcceptedNames(), owner) {
+			return failover.Survey{}, fmt.Errorf("the Compose project %s belongs to the service %s", p.config.Name, owner)
 		}
 	}
 	return survey, nil

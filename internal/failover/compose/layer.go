@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -19,7 +20,7 @@ const changesTimeout = 10 * time.Minute
 
 // addedFiles returns what the containers of a part, unless edgeraft has made them, have added to their
 // image. That goes when a container is made anew, so a missing answer is an error.
-func (p *Project) addedFiles(ctx context.Context, part string, all []container) (added []service.AddedPath, err error) {
+func (p *Project) addedFiles(ctx context.Context, part string, all []container) (added []failover.AddedPath, err error) {
 	const kindAdded = 1
 	copied := p.copiedIn(p.config.Services[part])
 	for _, c := range all {
@@ -41,7 +42,7 @@ func (p *Project) addedFiles(ctx context.Context, part string, all []container) 
 					return nil, err
 				}
 			case change.Kind == kindAdded:
-				added = append(added, service.AddedPath{Path: change.Path, HasContent: func() bool { return c.hasContent(ctx, change.Path) }})
+				added = append(added, failover.AddedPath{Path: change.Path, HasContent: func() bool { return c.hasContent(ctx, change.Path) }})
 			}
 		}
 	}

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
@@ -142,7 +142,7 @@ func (p *Project) create(ctx context.Context, parts []string, overrides map[stri
 		args = slices.Concat(args, []string{"--no-deps", "--"}, parts)
 	}
 	if len(overrides) > 0 {
-		file := service.RuntimeDir + ".images-" + p.spec.Name + ".json"
+		file := failover.RuntimeDir + ".images-" + p.spec.Name + ".json"
 		if err := smallfile.ReplaceJSON(file, map[string]any{"services": overrides}); err != nil {
 			return fmt.Errorf("write the images and labels of the containers: %w", err)
 		}
@@ -183,7 +183,7 @@ func (p *Project) removeLeftovers(ctx context.Context) error {
 		// The only container of a part may have inherited anonymous volumes.
 		doubled := slices.ContainsFunc(all, func(other container) bool { return other.ID != c.ID && other.Labels[labelPart] == c.Labels[labelPart] })
 		interim := c.State == "created" && interimName().MatchString(c.name())
-		former := !p.describes(c) && p.file == service.ComposeFile(p.spec.Name) // an origin may lack an accepted part
+		former := !p.describes(c) && p.file == failover.ComposeFile(p.spec.Name) // an origin may lack an accepted part
 		switch {
 		case p.stray(c) || c.alive():
 		case former, doubled && interim:
@@ -214,7 +214,7 @@ func (p *Project) MakeFromFiles(ctx context.Context) error {
 }
 
 func (p *Project) checkAccepted(ctx context.Context) error {
-	accepted, err := smallfile.Read(service.ComposeFile(p.spec.Name), maxAcceptedBytes)
+	accepted, err := smallfile.Read(failover.ComposeFile(p.spec.Name), maxAcceptedBytes)
 	if err != nil {
 		return fmt.Errorf("read the accepted configuration: %w", err)
 	}

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
 )
 
@@ -74,7 +74,7 @@ func reprint(ctx context.Context, text []byte) (map[string]any, error) {
 	}}
 	printed, _, err := with.Run(ctx, "docker", "compose", "--file", "-", "--env-file", "/dev/null", "config", "--format", "json")
 	if err != nil {
-		return nil, service.QuotedError{Failure: "Compose cannot read a resolved configuration", Quote: err.Error()}
+		return nil, failover.QuotedError{Failure: "Compose cannot read a resolved configuration", Quote: err.Error()}
 	}
 	return decodeTree(printed)
 }

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -17,7 +17,7 @@ import (
 // from. That is the accepted one, unless a person has applied an edit to only some parts. Then it is a file for each part.
 
 func (p *Project) originsDir() string {
-	return filepath.Join(service.AcceptedDir, p.spec.Name, "origins")
+	return filepath.Join(failover.AcceptedDir, p.spec.Name, "origins")
 }
 
 func (p *Project) originFile(part string) string { return filepath.Join(p.originsDir(), part+".json") }

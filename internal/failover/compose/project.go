@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
@@ -42,9 +43,9 @@ type Project struct {
 }
 
 // New returns the project with a configuration from Resolve. Its methods that change containers need
-// that configuration in service.ComposeFile.
+// that configuration in failover.ComposeFile.
 func New(spec service.Spec, resolved []byte) (*Project, error) {
-	p := &Project{spec: spec, resolved: resolved, file: service.ComposeFile(spec.Name), signals: new(signals)}
+	p := &Project{spec: spec, resolved: resolved, file: failover.ComposeFile(spec.Name), signals: new(signals)}
 	if err := json.Unmarshal([]byte(unescape(string(resolved))), &p.config); err != nil {
 		return nil, fmt.Errorf("read the Compose configuration of %s: %w", spec.Name, err)
 	}
@@ -58,7 +59,7 @@ func New(spec service.Spec, resolved []byte) (*Project, error) {
 }
 
 // Load returns the accepted project of a service.
-func Load(spec service.Spec) (*Project, error) { return load(spec, service.ComposeFile(spec.Name)) }
+func Load(spec service.Spec) (*Project, error) { return load(spec, failover.ComposeFile(spec.Name)) }
 
 func load(spec service.Spec, file string) (*Project, error) {
 	resolved, err := smallfile.Read(file, maxAcceptedBytes)
@@ -75,7 +76,7 @@ func load(spec service.Spec, file string) (*Project, error) {
 
 // Reload returns the project as it is accepted now.
 func (p *Project) Reload() (next *Project, changed bool, err error) {
-	accepted, err := service.LoadAccepted(p.spec.Name)
+	accepted, err := failover.LoadAccepted(p.spec.Name)
 	if err != nil {
 		return nil, false, err
 	}

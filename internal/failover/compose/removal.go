@@ -9,7 +9,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -24,7 +24,7 @@ func (p *Project) MissingParts(ctx context.Context) ([]string, error) {
 // Without is Reread for files that only leave out some of these parts. That needs no consent, because root then runs
 // less than it has accepted.
 func (p *Project) Without(ctx context.Context, missing []string) (next *Project, resolved []byte, err error) {
-	stored, err := smallfile.Read(service.ComposeFile(p.spec.Name), maxAcceptedBytes)
+	stored, err := smallfile.Read(failover.ComposeFile(p.spec.Name), maxAcceptedBytes)
 	if err != nil {
 		return nil, nil, err
 	}

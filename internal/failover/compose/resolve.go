@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
 	"github.com/edgeraft/edgeraft/internal/sys/lazy"
@@ -72,7 +73,7 @@ func resolve(ctx context.Context, spec service.Spec, extra []byte) (r resolution
 	}
 	if err != nil {
 		// Compose quotes the line of an env file that it cannot read.
-		return r, cmp.Or[error](missingDocker(ctx), service.QuotedError{Failure: "Compose cannot read " + spec.Compose, Quote: err.Error()})
+		return r, cmp.Or[error](missingDocker(ctx), failover.QuotedError{Failure: "Compose cannot read " + spec.Compose, Quote: err.Error()})
 	}
 	for _, match := range unsetVariable().FindAllSubmatch(warnings, -1) {
 		r.unset = append(r.unset, string(match[1]))

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/conffile"
 	"github.com/edgeraft/edgeraft/internal/failover/execwatch"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 // valuedOptions has the options of docker, of Compose and of these commands that take a value, with their short forms.
@@ -129,7 +129,7 @@ func (p *Project) partsOf(typed Command, all []container) (parts []string) {
 	switch {
 	case !typed.compose:
 		return p.keysOf(typed.names, all)
-	case typed.option("--file") == service.ComposeFile(p.spec.Name) || !p.isMeantBy(typed):
+	case typed.option("--file") == failover.ComposeFile(p.spec.Name) || !p.isMeantBy(typed):
 		return nil
 	case len(typed.names) == 0:
 		return p.Parts()

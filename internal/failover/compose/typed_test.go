@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/execwatch"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
@@ -58,7 +59,7 @@ func TestPartsOfACommand(t *testing.T) {
 		{"shop", "docker", ""},
 		{"shop", "docker compose -p other stop", ""},
 		{"shop", "docker compose -f ../other/compose.yaml stop", ""},
-		{"shop", "docker compose --file " + service.ComposeFile("shop") + " --project-name shop stop", ""},
+		{"shop", "docker compose --file " + failover.ComposeFile("shop") + " --project-name shop stop", ""},
 		{"shop/data", "docker compose stop", "db web"},
 		{"shop/tools", "docker compose stop", ""},
 		{"other", "docker compose stop", ""},

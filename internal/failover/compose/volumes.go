@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
 	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/proctree"
@@ -45,7 +45,7 @@ func (v volume) folder(dockerRoot string) string {
 }
 
 // Traces returns what Docker knows about the data of each part.
-func (p *Project) Traces(ctx context.Context) ([]service.Trace, error) {
+func (p *Project) Traces(ctx context.Context) ([]failover.Trace, error) {
 	info, err := get[engineInfo](ctx, "/info")
 	if err != nil {
 		return nil, err
@@ -54,9 +54,9 @@ func (p *Project) Traces(ctx context.Context) ([]service.Trace, error) {
 	return p.traces(ctx, all, info.DockerRootDir), err
 }
 
-func (p *Project) traces(ctx context.Context, all []container, dockerRoot string) (traces []service.Trace) {
+func (p *Project) traces(ctx context.Context, all []container, dockerRoot string) (traces []failover.Trace) {
 	for _, name := range p.Parts() {
-		t := service.Trace{Part: "the container " + name, DockerRoot: dockerRoot, Volumes: p.declaredVolumes(name, dockerRoot)}
+		t := failover.Trace{Part: "the container " + name, DockerRoot: dockerRoot, Volumes: p.declaredVolumes(name, dockerRoot)}
 		for _, c := range all {
 			if c.Labels[labelPart] != name {
 				continue
@@ -73,9 +73,9 @@ func (p *Project) traces(ctx context.Context, all []container, dockerRoot string
 }
 
 // declaredVolumes returns the volumes and bind mounts that the file gives to a part.
-func (p *Project) declaredVolumes(part, dockerRoot string) (volumes []service.Volume) {
+func (p *Project) declaredVolumes(part, dockerRoot string) (volumes []failover.Volume) {
 	for _, v := range p.config.Services[part].Volumes {
-		found := service.Volume{Target: v.Target, ReadOnly: v.ReadOnly}
+		found := failover.Volume{Target: v.Target, ReadOnly: v.ReadOnly}
 		switch {
 		case v.Type == "bind":
 			found.Source = filepath.Clean(v.Source)
@@ -93,7 +93,7 @@ func (p *Project) declaredVolumes(part, dockerRoot string) (volumes []service.Vo
 
 // withAnonymous adds the volumes of a container that the project does not name. Images declare such
 // volumes, too.
-func withAnonymous(volumes []service.Volume, c container) []service.Volume {
+func withAnonymous(volumes []failover.Volume, c container) []failover.Volume {
 next:
 	for _, m := range c.Mounts {
 		for i, v := range volumes {
@@ -106,7 +106,7 @@ next:
 			continue next
 		}
 		if m.Type == "volume" {
-			volumes = append(volumes, service.Volume{Source: m.Source, Target: m.Destination, ReadOnly: !m.RW, Anonymous: true})
+			volumes = append(volumes, failover.Volume{Source: m.Source, Target: m.Destination, ReadOnly: !m.RW, Anonymous: true})
 		}
 	}
 	return volumes

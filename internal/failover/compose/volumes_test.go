@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -24,7 +25,7 @@ func TestVolumesOfAPart(t *testing.T) {
 		{"Type":"volume","Source":"/d/volumes/3f/_data","Destination":"/of-image","RW":true}]}`), &web); err != nil {
 		t.Fatal(err)
 	}
-	want := []service.Volume{
+	want := []failover.Volume{
 		{Source: "/d/volumes/shop_db/_data", Target: "/db"},
 		{Source: "/mnt/$tick", Target: "/stick"},
 		{Target: "/nas"},

@@ -8,6 +8,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/compat/wording"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -108,7 +109,7 @@ func (a *fakeAgent) Service(context.Context, string, string) (api.ServiceOrder, 
 func (a *fakeAgent) Data(context.Context, string, string) (api.DataSet, error) { return a.set, nil }
 
 func (a *fakeAgent) CallProgram(_ context.Context, _, topic, to string, request []byte) ([]byte, error) {
-	if string(request) == service.ForcePinConfirmed {
+	if string(request) == failover.ForcePinConfirmed {
 		a.runOn(to)
 	}
 	return []byte(string(request) + " " + topic + " of " + to), nil

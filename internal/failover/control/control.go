@@ -15,6 +15,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/compat/wording"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
@@ -200,8 +201,8 @@ func (c Cluster) StartOlder(ctx context.Context, s api.Service) error {
 			"and type this command on the device that has got the data", s.Name)
 	}
 	err = c.Update(ctx, s.Name, func(spec *service.Spec) {
-		spec.Images = service.WithoutVersions(spec.Images)
-		service.OrderStart(spec)
+		spec.Images = failover.WithoutVersions(spec.Images)
+		failover.OrderStart(spec)
 	})
 	if err != nil {
 		return err
@@ -216,7 +217,7 @@ func (c Cluster) StartOlder(ctx context.Context, s api.Service) error {
 
 // Restart restarts a service on its device. All devices forget its earlier failures.
 func (c Cluster) Restart(ctx context.Context, s api.Service) error {
-	err := c.Update(ctx, s.Name, service.OrderStart)
+	err := c.Update(ctx, s.Name, failover.OrderStart)
 	if err != nil {
 		return err
 	}
@@ -243,5 +244,5 @@ func (c Cluster) Logs(ctx context.Context, s api.Service, device string, lines i
 		}
 		device = s.Standbys[max(slices.IndexFunc(s.Standbys, func(b api.Standby) bool { return !b.Ready }), 0)].Device
 	}
-	return c.Agent.CallProgram(ctx, s.Name, service.TopicLogs, device, []byte(strconv.Itoa(lines)))
+	return c.Agent.CallProgram(ctx, s.Name, failover.TopicLogs, device, []byte(strconv.Itoa(lines)))
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
@@ -199,7 +200,7 @@ func TestPersonOverrulesTheWayHome(t *testing.T) {
 			agent := newFakeAgent()
 			agent.wiki.Spec.ReturnsTo = []string{"attic"}
 			err := runSilently(t, agent, c.command)
-			if returns := service.Returns(*agent.wiki.Spec, "attic"); err != nil || returns != c.returns {
+			if returns := failover.Returns(*agent.wiki.Spec, "attic"); err != nil || returns != c.returns {
 				t.Errorf("after %s, it returns: %t, %v", what, returns, err)
 			}
 		})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -63,7 +64,7 @@ func (c Cluster) Move(ctx context.Context, s api.Service, to api.Member) (api.Se
 
 // Place keeps the service from returning to a device other than the one that a person has chosen.
 func (c Cluster) Place(ctx context.Context, s api.Service, device string) error {
-	return c.amend(ctx, s, func(spec *service.Spec) bool { return service.Place(spec, device) })
+	return c.amend(ctx, s, func(spec *service.Spec) bool { return failover.Place(spec, device) })
 }
 
 // calledOff returns an error if the holder goes on, because its successor has fallen behind.
@@ -149,7 +150,7 @@ func (c Cluster) notePassed(ctx context.Context, name string, b api.Standby) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, extraTimeout)
 	defer cancel()
-	if _, err := c.Agent.CallProgram(ctx, name, service.TopicTestPassed, b.Device, nil); err != nil {
+	if _, err := c.Agent.CallProgram(ctx, name, failover.TopicTestPassed, b.Device, nil); err != nil {
 		c.Say("%s has passed, but cannot remember that: %v", b.DeviceName, err)
 	}
 }
@@ -175,7 +176,7 @@ func (c Cluster) Drain(ctx context.Context, device api.Member, force bool) error
 	}
 	var errs []error
 	for _, s := range status.Services {
-		errs = append(errs, c.amend(ctx, s, func(spec *service.Spec) bool { return service.Shun(spec, device.ID) }))
+		errs = append(errs, c.amend(ctx, s, func(spec *service.Spec) bool { return failover.Shun(spec, device.ID) }))
 	}
 	for _, s := range here {
 		errs = append(errs, c.leave(ctx, s))

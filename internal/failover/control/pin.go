@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -51,7 +52,7 @@ func (c Cluster) ForcePin(ctx context.Context, all []api.Service, confirm func()
 	}
 	self := members.Members[i]
 	ask := func(s api.Service, request string) error {
-		if _, err := c.Agent.CallProgram(ctx, s.Name, service.TopicForcePin, self.ID, []byte(request)); err != nil {
+		if _, err := c.Agent.CallProgram(ctx, s.Name, failover.TopicForcePin, self.ID, []byte(request)); err != nil {
 			return fmt.Errorf("run %s alone on %s: %w", s.Name, self.Name, err)
 		}
 		return nil
@@ -73,7 +74,7 @@ func (c Cluster) ForcePin(ctx context.Context, all []api.Service, confirm func()
 		return errors.Join(err, refused)
 	}
 	// All start before the first is awaited, because one may need another.
-	started, unstarted := those(allowed, func(s api.Service) error { return ask(s, service.ForcePinConfirmed) })
+	started, unstarted := those(allowed, func(s api.Service) error { return ask(s, failover.ForcePinConfirmed) })
 	_, failed := those(started, func(s api.Service) error { return c.awaitAlone(ctx, s, self) })
 	return errors.Join(refused, unstarted, failed)
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -25,7 +26,7 @@ func (a *crowdedAgent) Status(ctx context.Context) (api.Status, error) {
 }
 
 func (a *crowdedAgent) CallProgram(ctx context.Context, name, topic, to string, request []byte) ([]byte, error) {
-	if string(request) == service.ForcePinConfirmed {
+	if string(request) == failover.ForcePinConfirmed {
 		a.forced = append(a.forced, name)
 	}
 	if name == "foreign" {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/failover"
 )
 
 // extraTimeout limits a call to a supervisor without whose answer a command goes on.
@@ -20,8 +20,8 @@ func (c Cluster) Quoted(ctx context.Context, s api.Service) api.Service {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), extraTimeout) // also after the command's own timeout
 	defer cancel()
-	ask := func(device string) (quotes service.Quotes) {
-		if text, err := c.Agent.CallProgram(ctx, s.Name, service.TopicQuotes, device, nil); err == nil {
+	ask := func(device string) (quotes failover.Quotes) {
+		if text, err := c.Agent.CallProgram(ctx, s.Name, failover.TopicQuotes, device, nil); err == nil {
 			_ = json.Unmarshal(text, &quotes)
 		}
 		return quotes

@@ -12,14 +12,14 @@ import (
 
 	"github.com/prometheus/procfs"
 
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/failover"
 )
 
 // A container that a person has made has a control group outside of the slice. Docker would lose track of
 // processes that are moved, and a new container would interrupt a migration. So the fence grows around it.
 
 // annexDir is in memory, like a Gate. Tests replace it.
-var annexDir = service.RuntimeDir + ".annexed"
+var annexDir = failover.RuntimeDir + ".annexed"
 
 // annexFile has one group in each line.
 func (s Slice) annexFile() string { return filepath.Join(annexDir, filepath.Base(string(s))) }

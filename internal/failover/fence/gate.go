@@ -25,7 +25,7 @@ import (
 	"strconv"
 
 	"github.com/edgeraft/edgeraft/app/client/held"
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -34,7 +34,7 @@ import (
 type Gate string
 
 // GateOf returns the gate of a service.
-func GateOf(name string) Gate { return Gate(filepath.Join(service.RuntimeDir, name)) }
+func GateOf(name string) Gate { return Gate(filepath.Join(failover.RuntimeDir, name)) }
 
 // OpenFile exists while units may start.
 func (g Gate) OpenFile() string { return filepath.Join(string(g), "open") }

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/silence"
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
@@ -33,12 +33,12 @@ type Slice string
 // SliceOf finds the control group of a service. It exists while the supervisor's unit is active.
 func SliceOf(name string) (Slice, error) {
 	for _, root := range hierarchies {
-		dir := filepath.Join(root, "edgeraft.slice", service.Slice(name))
+		dir := filepath.Join(root, "edgeraft.slice", failover.Slice(name))
 		if _, err := os.Stat(dir); err == nil {
 			return Slice(dir), nil
 		}
 	}
-	return "", fmt.Errorf("find the control group of %s: %w", service.Slice(name), fs.ErrNotExist)
+	return "", fmt.Errorf("find the control group of %s: %w", failover.Slice(name), fs.ErrNotExist)
 }
 
 // CheckPacketGates has the result of silence.CheckGate for each slice on this device, by the name of its unit.

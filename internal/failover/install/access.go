@@ -3,14 +3,14 @@ package install
 import (
 	"slices"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/grants"
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 // lookAtAccess finds the grant of --access on this device.
 func (d *draft) lookAtAccess(store grants.Store) error {
 	if d.Spec.Access == "" {
-		d.Access = service.LocalAccess{}
+		d.Access = failover.LocalAccess{}
 		return nil
 	}
 	// The command of --follow names the agent's socket, but not its configuration file.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compat/unit"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/failover/memory"
@@ -65,10 +66,10 @@ func (d *draft) files() ([]file, error) {
 		all = append(all, file{service.GateDropIn(u.Name), []byte(texts.Gate(u)), 0o644})
 	}
 	if d.resolved != nil {
-		all = append(all, file{service.ComposeFile(d.Spec.Name), d.resolved, 0o600})
+		all = append(all, file{failover.ComposeFile(d.Spec.Name), d.resolved, 0o600})
 	}
 	return append(all,
-		file{service.AcceptedFile(d.Spec.Name), accepted, 0o644},
+		file{failover.AcceptedFile(d.Spec.Name), accepted, 0o644},
 		file{supervisorFile(d.Spec.Name), []byte(texts.Supervisor()), 0o644},
 	), nil
 }
@@ -201,7 +202,7 @@ func (d *Device) reserve(ctx context.Context, draft *draft) {
 func (d *Device) write(ctx context.Context, draft *draft, files []file) error {
 	name := draft.Spec.Name
 	for _, f := range files {
-		if f.path == d.Root.Path(service.AcceptedFile(name)) || f.path == d.Root.Path(supervisorFile(name)) {
+		if f.path == d.Root.Path(failover.AcceptedFile(name)) || f.path == d.Root.Path(supervisorFile(name)) {
 			// After its gate, so that the unit is never unprotected, and before its supervisor.
 			if err := d.unwrap(ctx, name); err != nil {
 				return err

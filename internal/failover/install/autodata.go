@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/places"
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
@@ -27,11 +27,11 @@ func (o Options) autoData() bool { return o.Data != nil && slices.Contains(*o.Da
 // standby reports whether another device runs the service. Only that one can tell where the data is.
 func (d *draft) standby() bool { return d.before.Device != "" && d.before.Device != d.device }
 
-func (d *draft) observe(ctx context.Context, surveys []service.Survey) {
+func (d *draft) observe(ctx context.Context, surveys []failover.Survey) {
 	if d.observed != nil {
 		return
 	}
-	var traces []service.Trace
+	var traces []failover.Trace
 	for _, survey := range surveys {
 		traces = append(traces, survey.Traces...)
 	}
@@ -104,7 +104,7 @@ func (d *draft) choose(p places.Place) {
 }
 
 // noteData says for each unit and mount what follows, what stays, and where edgeraft cannot tell.
-func (d *draft) noteData(ctx context.Context, surveys []service.Survey) {
+func (d *draft) noteData(ctx context.Context, surveys []failover.Survey) {
 	if d.standby() {
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/places"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
@@ -47,7 +48,7 @@ func TestFolderOfTheSystemIsRefusedWhereItIsNew(t *testing.T) {
 	if (&draft{defined: &spec}).lookAtFolder(folder) == nil {
 		t.Error("a new standby accepts it")
 	}
-	d := draft{previous: &service.Accepted{Spec: spec}}
+	d := draft{previous: &failover.Accepted{Spec: spec}}
 	if err := d.lookAtFolder(folder); err != nil || len(d.notes) != 1 {
 		t.Errorf("a device that has it already: %v, %q", err, d.notes)
 	}

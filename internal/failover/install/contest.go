@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
@@ -85,7 +85,7 @@ func (d *Device) settleData(ctx context.Context, draft *draft) error {
 	}
 	// Only now has a program like Redis written all its data. The walk may fail if a copy has begun, and
 	// then there is no question.
-	measured, _ := replica.Measure(ctx, service.DataLayout(draft.Spec))
+	measured, _ := replica.Measure(ctx, failover.DataLayout(draft.Spec))
 	v, rival := d.awaitVerdict(ctx, draft, measured)
 	if v != contested {
 		return nil

@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/failover/conffile"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
@@ -82,7 +83,7 @@ func addData(spec *service.Spec, folder string) string {
 	if slices.Contains(spec.Data, folder) {
 		return folder
 	}
-	if i := slices.IndexFunc(spec.Data, func(other string) bool { return service.SameFolder(folder, other) }); i >= 0 && hasUnits(*spec) {
+	if i := slices.IndexFunc(spec.Data, func(other string) bool { return failover.SameFolder(folder, other) }); i >= 0 && hasUnits(*spec) {
 		addLink(spec, named, spec.Data[i])
 		return spec.Data[i]
 	}
@@ -115,16 +116,16 @@ func (d *draft) lookAtFolder(folder string) error {
 		return err
 	}
 	if err == nil && resolved != folder {
-		if err := service.CheckOwnFolders(resolved); err != nil {
+		if err := failover.CheckOwnFolders(resolved); err != nil {
 			return err
 		}
 	}
 	// Through edgeraft's own folders, other members could choose what root runs here.
-	if err := service.CheckOwnFolders(folder, d.agentFolders...); err != nil {
+	if err := failover.CheckOwnFolders(folder, d.agentFolders...); err != nil {
 		return err
 	}
 	// The cluster's word does not count here: a new standby would lose its own files.
-	err = service.CheckSystemFolders(folder)
+	err = failover.CheckSystemFolders(folder)
 	if err != nil && d.previous != nil && slices.Contains(service.Folders(d.previous.Spec), folder) {
 		d.note("%v.", err)
 		return nil
@@ -154,7 +155,7 @@ func (d *draft) lookAtData(ctx context.Context) error {
 			return err
 		}
 	}
-	present := service.DataLayout(d.Spec)
+	present := failover.DataLayout(d.Spec)
 	others := []string{d.before.Device}
 	for _, b := range d.before.Standbys { // a stopped service has no holder
 		others = append(others, b.Device)
@@ -223,7 +224,7 @@ func (d *draft) noteAddedFolders(folders []string) {
 // the folder above that is missing, too, its disk may not be mounted.
 func reviveLink(link string) error {
 	target, err := os.Readlink(link)
-	if err != nil || service.Missing([]string{link}) == nil {
+	if err != nil || failover.Missing([]string{link}) == nil {
 		return nil
 	}
 	if err := makeIn(filepath.Dir(target), filepath.Base(target)); err != nil {
@@ -246,7 +247,7 @@ func (d *Device) reclaimData(ctx context.Context, draft *draft) error {
 	if !draft.holds() || len(draft.Spec.Data) == 0 || len(draft.definedData().Data) > 0 {
 		return nil
 	}
-	c := store.Config{Layout: service.DataLayout(draft.Spec), Dir: d.Root.Path(service.DataStateDir(draft.Spec.Name))}
+	c := store.Config{Layout: failover.DataLayout(draft.Spec), Dir: d.Root.Path(failover.DataStateDir(draft.Spec.Name))}
 	if err := store.Reclaim(ctx, c); err != nil {
 		return fmt.Errorf("take the folders of this device for the data: %w", err)
 	}
@@ -271,14 +272,14 @@ func (d *Device) prepareData(ctx context.Context, draft *draft) error {
 		}
 	}
 	if !draft.standby() {
-		if err := service.DataLayout(spec).Mark(draft.device); err != nil {
+		if err := failover.DataLayout(spec).Mark(draft.device); err != nil {
 			return err
 		}
 	}
 	if err := placeJournal(spec, draft.device); err != nil {
 		return err
 	}
-	if text := storage.Judge(service.DataStateDir(spec.Name)).Volatility(); text != "" {
+	if text := storage.Judge(failover.DataStateDir(spec.Name)).Volatility(); text != "" {
 		d.Say("  Note: the journal in %s.", text)
 	}
 	return nil
@@ -286,24 +287,24 @@ func (d *Device) prepareData(ctx context.Context, draft *draft) error {
 
 // placeJournal links the private directory to the disk of the first folder, if only root can write at its top.
 func placeJournal(spec service.Spec, device string) error {
-	if err := os.MkdirAll(service.DataDir, 0o700); err != nil {
+	if err := os.MkdirAll(failover.DataDir, 0o700); err != nil {
 		return err
 	}
-	private := service.DataStateDir(spec.Name)
+	private := failover.DataStateDir(spec.Name)
 	if err := reviveLink(private); err != nil {
 		return err
 	}
 	disk := tree.MountOf(spec.Data[0])
 	var top syscall.Stat_t
 	onlyRootWrites := syscall.Stat(disk, &top) == nil && top.Uid == 0 && top.Mode&0o022 == 0
-	if _, err := os.Lstat(private); err == nil || !onlyRootWrites || disk == spec.Data[0] || disk == tree.MountOf(service.DataDir) {
+	if _, err := os.Lstat(private); err == nil || !onlyRootWrites || disk == spec.Data[0] || disk == tree.MountOf(failover.DataDir) {
 		return nil
 	}
 	if storage.Judge(disk).Lifetime == storage.InMemory { // the link would lead nowhere after a reboot
 		return nil
 	}
 	beside := filepath.Join(disk, ".edgeraft-data", spec.Name)
-	if len(service.DataLayout(spec).RemoteDirs()) > 0 { // another device may have mounted this disk, too
+	if len(failover.DataLayout(spec).RemoteDirs()) > 0 { // another device may have mounted this disk, too
 		beside += "." + format.ShortID(device)
 	}
 	if err := safepath.MkdirAll(beside, 0o700); err != nil {

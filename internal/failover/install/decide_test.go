@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/control"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/store"
@@ -52,7 +53,7 @@ func TestJudge(t *testing.T) {
 func TestOnlyNewFoldersAreRefused(t *testing.T) {
 	problem := errors.New("on a network file system")
 	spec := service.Spec{Data: []string{"/mnt/old"}}
-	for _, d := range []*draft{{defined: &spec}, {previous: &service.Accepted{Spec: spec}}} {
+	for _, d := range []*draft{{defined: &spec}, {previous: &failover.Accepted{Spec: spec}}} {
 		if err := d.refuseIfNew("/mnt/old", problem); err != nil || len(d.notes) != 1 {
 			t.Errorf("a replicated folder: %v, with the notes %q", err, d.notes)
 		}

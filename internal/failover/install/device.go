@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/control"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 	"github.com/edgeraft/edgeraft/internal/failover/systemd"
@@ -21,7 +22,7 @@ type Device struct {
 	Agent   Agent
 	Systemd Systemd
 	// Root is the folder below which the files of services lie.
-	Root service.Root
+	Root failover.Root
 	// Progress, if not nil, shows how far the copy of the data has got.
 	Progress func(percent int, text string)
 	// ChooseSide asks whose data the service is to use. Add needs it.
@@ -41,8 +42,8 @@ func NewDevice(agent Agent, say func(format string, args ...any)) *Device {
 	return &Device{Cluster: control.Cluster{Agent: agent, Say: say}, Agent: agent, Systemd: manager{&systemd.Manager{Timeout: systemdTimeout}}}
 }
 
-func (d *Device) changes() service.ChangeLock {
-	return service.ChangeLock(d.Root.Path(string(service.Changes)))
+func (d *Device) changes() failover.ChangeLock {
+	return failover.ChangeLock(d.Root.Path(string(failover.Changes)))
 }
 
 // Agent is the agent of a Device.

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/memory"
 	"github.com/edgeraft/edgeraft/internal/failover/systemd"
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -42,7 +43,7 @@ func newWorld(t *testing.T, active ...string) *world {
 	}
 	w.device = NewDevice(w, func(format string, args ...any) { w.said += fmt.Sprintf(format+"\n", args...) })
 	w.device.Systemd = w
-	w.device.Root = service.Root(t.TempDir())
+	w.device.Root = failover.Root(t.TempDir())
 	for _, dir := range []string{"/run", service.UnitDir + "/multi-user.target.wants"} {
 		if err := os.MkdirAll(w.device.Root.Path(dir), 0o755); err != nil {
 			t.Fatal(err)
@@ -130,7 +131,7 @@ func (w *world) Describe(_ context.Context, unit string) (systemd.Description, e
 	if unit == "missing.service" {
 		return systemd.Description{}, errors.New("there is no such unit")
 	}
-	return systemd.Description{Name: unit, Survey: service.Survey{Active: w.active[unit]}}, nil
+	return systemd.Description{Name: unit, Survey: failover.Survey{Active: w.active[unit]}}, nil
 }
 
 func (w *world) Dependents(context.Context, service.Spec) ([]systemd.Dependent, error) {

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compat/unit"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/failover/systemd"
@@ -21,10 +22,10 @@ import (
 
 // draft is a service as it will be after Add.
 type draft struct {
-	service.Accepted
-	device   string            // ID of this device
-	defined  *service.Spec     // the cluster's definition before, or nil
-	previous *service.Accepted // this device's before, or nil
+	failover.Accepted
+	device   string             // ID of this device
+	defined  *service.Spec      // the cluster's definition before, or nil
+	previous *failover.Accepted // this device's before, or nil
 	before   api.Service
 	wrapped  bool // the unit has the drop-in of an earlier release
 	// deviceName is the name of this device.
@@ -111,14 +112,14 @@ func (d *Device) withoutAlias(ctx context.Context, name string) string {
 }
 
 // begin starts from the cluster's definition. A cluster without one gets what this device has.
-func (d *draft) begin(root service.Root, name string) error {
+func (d *draft) begin(root failover.Root, name string) error {
 	d.Spec.Name = name
 	previous, err := root.LoadAccepted(name)
 	switch {
 	case err == nil:
 		d.previous = &previous
 		d.Accepted = previous
-		d.resolvedBefore, _ = os.ReadFile(root.Path(service.ComposeFile(name))) // only a Compose project has the file
+		d.resolvedBefore, _ = os.ReadFile(root.Path(failover.ComposeFile(name))) // only a Compose project has the file
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	case d.wrapped:

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/conffile"
 	"github.com/edgeraft/edgeraft/internal/failover/systemd"
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -84,7 +85,7 @@ func TestOwnSlices(t *testing.T) {
 	if err := d.lookAtCgroupParents(parents); err == nil || !strings.Contains(err.Error(), "--accept jail.slice") {
 		t.Errorf("a container: %v", err)
 	}
-	d.previous = &service.Accepted{Spec: d.Spec}
+	d.previous = &failover.Accepted{Spec: d.Spec}
 	if err := d.lookAtCgroupParents(parents); err != nil || len(d.notes) != 1 {
 		t.Errorf("a container that was accepted before: %v, %v", err, d.notes)
 	}

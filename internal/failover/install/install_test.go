@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/failover/places"
 	"github.com/edgeraft/edgeraft/internal/failover/profile"
@@ -134,7 +135,7 @@ func TestContainersOfAPersonAreNotRestarted(t *testing.T) {
 		"made from earlier files":     {state: api.ServiceRunning, restarts: true},
 	} {
 		d := &draft{device: "here", byHand: c.byHand, resolved: []byte("{}"), before: api.Service{Device: "here", State: c.state}}
-		d.previous = &service.Accepted{Spec: service.Spec{ComposeSum: "old"}}
+		d.previous = &failover.Accepted{Spec: service.Spec{ComposeSum: "old"}}
 		d.Spec = service.Spec{ComposeSum: "new", Check: c.check}
 		accepted, err := d.Encode()
 		if err != nil {
@@ -218,7 +219,7 @@ func TestDeletedSavedStatesLeaveNoDeadLink(t *testing.T) {
 		if err := os.Symlink(dir+name, link); err != nil {
 			t.Fatal(err)
 		}
-		if err := reviveLink(link); (err == nil) != revived || (service.Missing([]string{link}) == nil) != revived {
+		if err := reviveLink(link); (err == nil) != revived || (failover.Missing([]string{link}) == nil) != revived {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

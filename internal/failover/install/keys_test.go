@@ -3,6 +3,7 @@ package install
 import (
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
@@ -34,7 +35,7 @@ func TestOnlyNewKeysAreRefused(t *testing.T) {
 			d.defined = &service.Spec{ComposeSum: c.defined}
 		}
 		if c.previous != "" {
-			d.previous = &service.Accepted{Spec: service.Spec{ComposeSum: c.previous}}
+			d.previous = &failover.Accepted{Spec: service.Spec{ComposeSum: c.previous}}
 		}
 		if err := d.refuseKeys(project); (err != nil) != c.refused {
 			t.Errorf("%s: %v", name, err)

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/places"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/mounts"
@@ -38,7 +39,7 @@ func (d *draft) observeLinks() {
 	d.Spec.DataLinks = nil
 	for _, link := range slices.Sorted(maps.Keys(candidates)) {
 		target := candidates[link]
-		if d.holds() && !service.SameFolder(link, target) {
+		if d.holds() && !failover.SameFolder(link, target) {
 			continue
 		}
 		addLink(&d.Spec, link, target)

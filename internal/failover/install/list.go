@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compat/unit"
 	"github.com/edgeraft/edgeraft/internal/failover/systemd"
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -19,7 +20,7 @@ type Installed struct {
 // List returns the services of this device, also those with the drop-in of an earlier release. It needs
 // neither root's rights nor the agent.
 func List(ctx context.Context) ([]Installed, error) {
-	names := append(service.AcceptedNames(), unit.Locked()...)
+	names := append(failover.AcceptedNames(), unit.Locked()...)
 	slices.Sort(names)
 	var all []Installed
 	for _, name := range slices.Compact(names) {
@@ -28,7 +29,7 @@ func List(ctx context.Context) ([]Installed, error) {
 		if !unit.Wrapped(name) {
 			runBy = service.SupervisorUnit(name)
 		}
-		if accepted, err := service.LoadAccepted(name); err == nil {
+		if accepted, err := failover.LoadAccepted(name); err == nil {
 			s.Flags = service.Flags(accepted.Spec)
 		}
 		shown, err := systemd.Show(ctx, runBy, "ActiveState", "StatusText")

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compat/unit"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/failover/data/filesync"
@@ -68,7 +69,7 @@ func (d *Device) look(ctx context.Context, draft *draft) error {
 		return err
 	}
 	if draft.previous == nil {
-		draft.Yields = !slices.ContainsFunc(surveys, func(s service.Survey) bool { return s.Active })
+		draft.Yields = !slices.ContainsFunc(surveys, func(s failover.Survey) bool { return s.Active })
 	}
 	draft.noteData(ctx, surveys)
 	if err := draft.lookAtLayers(ctx, surveys); err != nil {
@@ -184,7 +185,7 @@ func (d *draft) lookAtFolders() error {
 }
 
 // survey also resolves the Compose file.
-func (d *draft) survey(ctx context.Context) (surveys []service.Survey, err error) {
+func (d *draft) survey(ctx context.Context) (surveys []failover.Survey, err error) {
 	for _, u := range d.units {
 		surveys = append(surveys, u.Survey)
 	}
@@ -205,9 +206,9 @@ func (d *draft) survey(ctx context.Context) (surveys []service.Survey, err error
 	return append(surveys, survey), err
 }
 
-func (d *draft) noteDevices(survey service.Survey) {
+func (d *draft) noteDevices(survey failover.Survey) {
 	for _, device := range survey.Devices {
-		if err := service.Missing([]string{device}); err != nil {
+		if err := failover.Missing([]string{device}); err != nil {
 			d.note("%v, so this device cannot run the service yet.", err)
 		} else {
 			d.note("%s stays on this device at a failover. Each standby needs its own.", device)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/parse"
@@ -54,7 +55,7 @@ func set[T any](field, given *T) {
 	}
 }
 
-func (o Options) applyTo(a *service.Accepted) (err error) {
+func (o Options) applyTo(a *failover.Accepted) (err error) {
 	spec := &a.Spec
 	set(&spec.Check, o.Check)
 	set(&spec.Socket, o.Socket)

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/conffile"
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
@@ -28,7 +28,7 @@ func missingParents(path string) (missing []string) {
 }
 
 // lookAtParents refuses a folder of --data whose parents would get an owner and a mode by guess.
-func (d *draft) lookAtParents(surveys []service.Survey) error {
+func (d *draft) lookAtParents(surveys []failover.Survey) error {
 	var declared []string
 	for _, survey := range surveys {
 		for _, t := range survey.Traces {

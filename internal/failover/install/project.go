@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/failover/memory"
 	"github.com/edgeraft/edgeraft/internal/failover/places"
@@ -60,7 +61,7 @@ func (d *draft) sumCompose() error {
 }
 
 // lookAtProject compares the Compose files with the containers of this device.
-func (d *draft) lookAtProject(ctx context.Context, root service.Root) error {
+func (d *draft) lookAtProject(ctx context.Context, root failover.Root) error {
 	if d.Spec.Compose == "" {
 		return nil
 	}
@@ -157,11 +158,11 @@ func (d *draft) lookAtImages(ctx context.Context) error {
 
 // weighImages leaves a rollback to `docker compose up -d`, after which the supervisor sees on which data it runs.
 func (d *draft) weighImages(images []api.UsedImage) error {
-	switch older := service.CheckImages(d.Spec, images); {
+	switch older := failover.CheckImages(d.Spec, images); {
 	case older != nil && d.holds():
 		return fmt.Errorf("the service could not start again here: %w. Write the newer one into its files. If you have restored older data, first type: %s",
 			older, compose.CommandLine(d.Spec, "up -d"))
-	case d.holds() && service.Upgrades(d.Spec, images):
+	case d.holds() && failover.Upgrades(d.Spec, images):
 		d.note("a newer image may migrate the data, so this change is not undone if the service fails.")
 		d.upgrades = true
 	}
@@ -179,7 +180,7 @@ func (d *draft) firstUnaccepted(names []string) (string, bool) {
 }
 
 // lookAtLayers refuses to make a container anew that keeps data outside of its volumes.
-func (d *draft) lookAtLayers(ctx context.Context, surveys []service.Survey) error {
+func (d *draft) lookAtLayers(ctx context.Context, surveys []failover.Survey) error {
 	if len(d.project.Remade) == 0 {
 		return nil
 	}

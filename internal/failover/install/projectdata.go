@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/failover/conffile"
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
@@ -26,7 +26,7 @@ func (d *draft) copiedProjectFiles() (all []copiedFile) {
 	if d.Spec.Compose == "" {
 		return nil
 	}
-	layout := service.DataLayout(d.Spec)
+	layout := failover.DataLayout(d.Spec)
 	for _, file := range compose.DefiningFiles(d.Spec) {
 		file = conffile.Resolve(file)
 		for _, folder := range d.Spec.Data {
@@ -43,7 +43,7 @@ func (d *draft) copiedProjectFiles() (all []copiedFile) {
 func (d *draft) excludeProjectFiles() {
 	for _, f := range d.copiedProjectFiles() {
 		hitsOther := slices.ContainsFunc(d.Spec.Data, func(folder string) bool {
-			return folder != f.folder && service.Missing([]string{folder + f.inner}) == nil
+			return folder != f.folder && failover.Missing([]string{folder + f.inner}) == nil
 		})
 		if slices.Contains(d.chosen, f.folder) && !hitsOther && !slices.Contains(d.Spec.Exclude, f.pattern()) {
 			d.Spec.Exclude = append(slices.Clone(d.Spec.Exclude), f.pattern())

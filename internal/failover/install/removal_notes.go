@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/failover/control"
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -80,7 +81,7 @@ func startHint(spec service.Spec) string {
 }
 
 func (d *Device) sayHistoryStays(spec service.Spec) {
-	dir, err := filepath.EvalSymlinks(service.DataStateDir(spec.Name))
+	dir, err := filepath.EvalSymlinks(failover.DataStateDir(spec.Name))
 	if entries, _ := os.ReadDir(dir); err == nil && len(entries) > 0 {
 		d.Say("Its saved states stay in %s. Delete that folder when you no longer need them.", dir)
 	}

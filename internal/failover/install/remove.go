@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compat/unit"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/failover/fence"
@@ -68,12 +69,12 @@ var errNoReload = errors.New("type: sudo systemctl daemon-reload")
 
 func (d *Device) uninstall(ctx context.Context, spec service.Spec) error {
 	name := spec.Name
-	for _, u := range slices.Concat([]string{service.SupervisorUnit(name)}, spec.Units, []string{service.Slice(name)}) {
+	for _, u := range slices.Concat([]string{service.SupervisorUnit(name)}, spec.Units, []string{failover.Slice(name)}) {
 		if err := d.Systemd.Stop(ctx, u); err != nil {
 			return err
 		}
 	}
-	for _, path := range []string{bootLink(name), supervisorFile(name), service.PinFile(name)} {
+	for _, path := range []string{bootLink(name), supervisorFile(name), failover.PinFile(name)} {
 		if err := smallfile.Remove(d.Root.Path(path)); err != nil {
 			return err
 		}
@@ -87,7 +88,7 @@ func (d *Device) uninstall(ctx context.Context, spec service.Spec) error {
 	if _, err := (systemd.JobGates{}).Install(d.Root, name); err != nil {
 		return err
 	}
-	removed := errors.Join(os.RemoveAll(d.Root.Path(filepath.Dir(service.AcceptedFile(name)))), os.RemoveAll(d.Root.Path(string(fence.GateOf(name)))))
+	removed := errors.Join(os.RemoveAll(d.Root.Path(filepath.Dir(failover.AcceptedFile(name)))), os.RemoveAll(d.Root.Path(string(fence.GateOf(name)))))
 	if err := d.Systemd.Reload(ctx); err != nil && removed == nil {
 		return fmt.Errorf("%w; %w", err, errNoReload)
 	}

@@ -13,8 +13,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -27,7 +27,7 @@ const (
 
 // File is that of one service. It is not safe for concurrent use.
 type File struct {
-	Root service.Root
+	Root failover.Root
 	Name string
 
 	written []byte
@@ -35,11 +35,11 @@ type File struct {
 }
 
 func (f *File) inRun(name string) string {
-	return f.Root.Path(filepath.Join(service.RuntimeDir, f.Name, name))
+	return f.Root.Path(filepath.Join(failover.RuntimeDir, f.Name, name))
 }
 
 func (f *File) onCard(name string) string {
-	return f.Root.Path(filepath.Join(service.AcceptedDir, f.Name, name))
+	return f.Root.Path(filepath.Join(failover.AcceptedDir, f.Name, name))
 }
 
 // read prefers the file of this boot.
@@ -114,7 +114,7 @@ func (f *File) LastRequest() (string, error) {
 }
 
 // Held returns the parts of a service that wait for a person on this device.
-func Held(root service.Root, name string) []string {
+func Held(root failover.Root, name string) []string {
 	f := &File{Root: root, Name: name}
 	if m, err := f.Load(); err == nil {
 		return m.Held()
@@ -124,7 +124,7 @@ func Held(root service.Root, name string) []string {
 
 // AllHeld is Held for all services of this device.
 func AllHeld() (parts []string) {
-	for _, name := range service.AcceptedNames() {
+	for _, name := range failover.AcceptedNames() {
 		parts = append(parts, Held("", name)...)
 	}
 	return parts

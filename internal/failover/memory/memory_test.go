@@ -8,12 +8,12 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 func newFile(t *testing.T) *File {
-	f := &File{Root: service.Root(t.TempDir()), Name: "shop"}
+	f := &File{Root: failover.Root(t.TempDir()), Name: "shop"}
 	must(t, os.MkdirAll(f.onCard(""), 0o755))
 	return f
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/conffile"
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
@@ -68,7 +68,7 @@ func (s *search) readSettings(tops []string) {
 }
 
 func (s *search) addIfFolder(p string) {
-	if isCommon(p) || service.CheckSystemFolders(p) != nil {
+	if isCommon(p) || failover.CheckSystemFolders(p) != nil {
 		return
 	}
 	if s.kind(p) == Folder || s.mounts.Of(p).Remote() {

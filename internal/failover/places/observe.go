@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/dpkg"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/fspath"
@@ -45,7 +46,7 @@ type look struct {
 }
 
 // Observe returns a Part for each trace.
-func (o *Observer) Observe(ctx context.Context, traces []service.Trace, spec service.Spec) []Part {
+func (o *Observer) Observe(ctx context.Context, traces []failover.Trace, spec service.Spec) []Part {
 	l := look{Observer: o, disk: openDisk(o.testRoot), spec: spec, claimed: claimedFolders(spec.Name)}
 	if o.Thorough {
 		own := map[int]bool{}
@@ -83,8 +84,8 @@ func (o *Observer) Observe(ctx context.Context, traces []service.Trace, spec ser
 
 func claimedFolders(but string) map[string]string {
 	claimed := map[string]string{}
-	for _, name := range service.AcceptedNames() {
-		other, _ := service.LoadAccepted(name) // one that cannot be read copies nothing
+	for _, name := range failover.AcceptedNames() {
+		other, _ := failover.LoadAccepted(name) // one that cannot be read copies nothing
 		for _, folder := range service.Folders(other.Spec) {
 			if name != but {
 				claimed[folder] = name
@@ -94,7 +95,7 @@ func claimedFolders(but string) map[string]string {
 	return claimed
 }
 
-func (o *Observer) packageOf(ctx context.Context, t service.Trace) dpkg.Package {
+func (o *Observer) packageOf(ctx context.Context, t failover.Trace) dpkg.Package {
 	if o.owners == nil {
 		o.owners = map[string]*dpkg.Owner{}
 	}
@@ -104,13 +105,13 @@ func (o *Observer) packageOf(ctx context.Context, t service.Trace) dpkg.Package 
 	return o.owners[t.File].Of(ctx, t.File)
 }
 
-func (l *look) ofContainer(t service.Trace, open []written) (all []Place) {
+func (l *look) ofContainer(t failover.Trace, open []written) (all []Place) {
 	for _, v := range t.Volumes {
 		p := Place{Target: v.Target, Clues: Mounted, ReadOnly: v.ReadOnly, Anonymous: v.Anonymous}
 		if v.Source != "" {
 			p.Path = l.resolve(v.Source)
 			p.Common = isCommon(p.Path)
-			p.Device = service.OfDocker(p.Path, l.resolve(t.DockerRoot))
+			p.Device = failover.OfDocker(p.Path, l.resolve(t.DockerRoot))
 			l.fill(&p, open)
 		}
 		// A read-only mount does not keep a container from using a socket.
@@ -121,7 +122,7 @@ func (l *look) ofContainer(t service.Trace, open []written) (all []Place) {
 }
 
 // ofLayer returns one file for each folder in which a container keeps data outside of its volumes.
-func (l *look) ofLayer(t service.Trace, open []written) (all []Place) {
+func (l *look) ofLayer(t failover.Trace, open []written) (all []Place) {
 	var seen []string
 	counts := func(file string) bool {
 		return len(seen) < maxLayerPlaces && !fspath.WithinAny(file, seen...) && !transientTarget(file) && !l.excluded(file, "/")
@@ -162,7 +163,7 @@ func (l *look) fill(p *Place, open []written) {
 	p.Mount = l.mounts.Of(p.Path)
 	p.Kind = l.kind(p.Path)
 	p.Inner = l.mounts.Below(p.Path)
-	p.Device = p.Device || service.CheckOwnFolders(p.Path, l.AgentFolders...) != nil || service.CheckSystemFolders(p.Path) != nil
+	p.Device = p.Device || failover.CheckOwnFolders(p.Path, l.AgentFolders...) != nil || failover.CheckSystemFolders(p.Path) != nil
 	if p.Device || p.ReadOnly || (p.Common && p.Clues&Mounted == 0) || fspath.WithinAny(p.Path, service.Folders(l.spec)...) {
 		return
 	}
@@ -210,7 +211,7 @@ func (l *look) lasts(p, top string) bool {
 
 // excluded applies the patterns of --exclude as if top were a folder of --data.
 func (l *look) excluded(p, top string) bool {
-	layout := service.DataLayout(l.spec)
+	layout := failover.DataLayout(l.spec)
 	for p = strings.TrimPrefix(p, top); path.Base(p) != "/" && path.Base(p) != "."; p = path.Dir(p) {
 		if layout.Excludes(path.Join("0", p)) {
 			return true

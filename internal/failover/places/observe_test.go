@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
@@ -41,68 +42,68 @@ func TestObserve(t *testing.T) {
 	const inContainer = "/proc/7/mountinfo=30 1 0:50 / / rw - overlay overlay rw\n31 30 8:1 /srv/shop /data rw - ext4 /dev/sda1 rw"
 	for _, c := range []struct {
 		name  string
-		trace service.Trace
+		trace failover.Trace
 		spec  service.Spec
 		disk  []string
 		want  string
 	}{
-		{"an open file stands for its database", service.Trace{Unit: "db.service"}, service.Spec{},
+		{"an open file stands for its database", failover.Trace{Unit: "db.service"}, service.Spec{},
 			[]string{"/var/lib/sql/a/wal/1", "/var/log/db/x", "/srv/out", "/proc/7/fd/3>/var/lib/sql/a/wal/1", "/proc/7/fd/4>/var/log/db/x", "/proc/7/fd/1>/srv/out"},
 			"take /var/lib/sql"},
-		{"a mapped file", service.Trace{Unit: "db.service"}, service.Spec{},
+		{"a mapped file", failover.Trace{Unit: "db.service"}, service.Spec{},
 			[]string{"/srv/a/db", "/srv/b/lib", "/proc/7/maps=1-2 rw-s 0 08:01 5   /srv/a/db\n3-4 rw-p 0 08:01 6   /srv/b/lib"},
 			"take /srv/a"},
-		{"an excluded file", service.Trace{Unit: "db.service"}, service.Spec{Exclude: []string{"*.idx"}},
+		{"an excluded file", failover.Trace{Unit: "db.service"}, service.Spec{Exclude: []string{"*.idx"}},
 			[]string{"/srv/a/x.idx", "/proc/7/fd/3>/srv/a/x.idx"},
 			"unknown"},
-		{"another program writes beside it", service.Trace{Unit: "db.service"}, service.Spec{},
+		{"another program writes beside it", failover.Trace{Unit: "db.service"}, service.Spec{},
 			[]string{"/var/lib/db/a/1", "/var/lib/db/b/1", "/proc/7/cwd>/var/lib/db/a", "/proc/8/fd/3>/var/lib/db/b/1", "/proc/8/comm=other", "/proc/8/mountinfo=" + hostMounts},
 			"ask /var/lib/db, take /var/lib/db/a"},
-		{"a dynamic user", service.Trace{Unit: "meter.service", State: []string{"/var/lib/readings"}}, service.Spec{},
+		{"a dynamic user", failover.Trace{Unit: "meter.service", State: []string{"/var/lib/readings"}}, service.Spec{},
 			[]string{"/var/lib/private/readings/", "/var/lib/readings>private/readings"},
 			"take /var/lib/private/readings"},
-		{"the configuration names folders", service.Trace{Unit: "web.service"}, service.Spec{},
+		{"the configuration names folders", failover.Trace{Unit: "web.service"}, service.Spec{},
 			[]string{"/var/lib/web/body/", "/srv/my site/a", "/srv/old/a", "/srv/url/a", "/mnt/nas/films/a", "/srv/films>/mnt/nas/films",
 				"/etc/web/sites/a=path = /srv/my site\n# root /srv/old;\nproxy http://srv/url;\nalias \"/srv/films\";"},
 			"stays /etc/web, stays /mnt/nas/films, take /srv/my site"},
-		{"only enabled sites count", service.Trace{Unit: "web.service"}, service.Spec{},
+		{"only enabled sites count", failover.Trace{Unit: "web.service"}, service.Spec{},
 			[]string{"/srv/on/a", "/srv/off/a", "/etc/web/sites-available/a=root /srv/on;", "/etc/web/sites-available/b=root /srv/off;", "/etc/web/sites-enabled/a>../sites-available/a"},
 			"stays /etc/web, take /srv/on"},
-		{"data beside the sources", service.Trace{Unit: "paper.service", WorkDir: "/opt/docs/src"}, service.Spec{},
+		{"data beside the sources", failover.Trace{Unit: "paper.service", WorkDir: "/opt/docs/src"}, service.Spec{},
 			[]string{"/opt/docs/src/manage.py", "/opt/docs/data/a", "/opt/docs/media/a", "/opt/docs/manual/a"},
 			"take /opt/docs/data, take /opt/docs/media, stays /opt/docs/src"},
-		{"data within the sources", service.Trace{Unit: "zigbee.service", WorkDir: "/opt/z", Started: time.Now().Add(time.Hour)}, service.Spec{},
+		{"data within the sources", failover.Trace{Unit: "zigbee.service", WorkDir: "/opt/z", Started: time.Now().Add(time.Hour)}, service.Spec{},
 			[]string{"/opt/z/package.json", "/opt/z/index.js", "/opt/z/lib/a.js", "/opt/z/data/a"},
 			"stays /opt/z, take /opt/z/data"},
-		{"a program that writes beside its sources", service.Trace{Unit: "app.service", WorkDir: "/opt/z", Started: time.Unix(1, 0)}, service.Spec{},
+		{"a program that writes beside its sources", failover.Trace{Unit: "app.service", WorkDir: "/opt/z", Started: time.Unix(1, 0)}, service.Spec{},
 			[]string{"/opt/z/package.json", "/opt/z/state.json"},
 			"take /opt/z"},
-		{"a folder in a person's home", service.Trace{Unit: "nodered.service", User: "pi", WorkDir: "/home/pi"}, service.Spec{},
+		{"a folder in a person's home", failover.Trace{Unit: "nodered.service", User: "pi", WorkDir: "/home/pi"}, service.Spec{},
 			[]string{"/etc/passwd=pi:x:1000:1000::/home/pi:/bin/bash", ownProcess, "/home/pi/.node-red/package.json", "/home/pi/letters/a",
 				"/home/pi/Documents/a", `/home/pi/.node-red/flows.json={"files":"/home/pi/Documents"}`},
 			"take /home/pi/.node-red, ask /home/pi/Documents"},
-		{"copies that were put aside", service.Trace{Unit: "notes.service"}, service.Spec{},
+		{"copies that were put aside", failover.Trace{Unit: "notes.service"}, service.Spec{},
 			[]string{"/srv/notes/a", "/srv/notes.old/a", "/srv/notes.2026-01/a", "/etc/notes.conf=/srv/more", "/srv/more/a"},
 			"take /srv/more, take /srv/notes"},
-		{"a container", service.Trace{DockerRoot: "/d", Volumes: []service.Volume{{Source: "/srv/shop"}, {Source: "/d/volumes"}, {Source: "/mnt/nas/a"}, {Source: "/var/log"}}}, service.Spec{},
+		{"a container", failover.Trace{DockerRoot: "/d", Volumes: []failover.Volume{{Source: "/srv/shop"}, {Source: "/d/volumes"}, {Source: "/mnt/nas/a"}, {Source: "/var/log"}}}, service.Spec{},
 			[]string{inContainer, "/srv/shop/db", "/proc/7/root/app/db", "/proc/7/root/tmp/x", "/proc/7/fd/3>/data/db", "/proc/7/fd/4>/app/db", "/proc/7/fd/5>/tmp/x"},
 			"take /srv/shop, stays /d/volumes, stays /mnt/nas/a, stays /var/log, strands /app/db"},
 	} {
 		c.trace.Processes = []int{7}
 		observer := Observer{Thorough: true, testRoot: stage(t, c.disk)}
-		if got := summary(Decide(observer.Observe(t.Context(), []service.Trace{c.trace}, c.spec), c.spec), ""); got != c.want {
+		if got := summary(Decide(observer.Observe(t.Context(), []failover.Trace{c.trace}, c.spec), c.spec), ""); got != c.want {
 			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
 		}
 	}
 }
 
 func TestFilesOfAStoppedContainer(t *testing.T) {
-	trace := service.Trace{Volumes: []service.Volume{{Target: "/data"}}}
+	trace := failover.Trace{Volumes: []failover.Volume{{Target: "/data"}}}
 	for _, name := range strings.Fields("/app /app/db /app/more /data/a /etc/app.conf /tmp/x /app.log /srv /settings") {
-		trace.Added = append(trace.Added, service.AddedPath{Path: name, HasContent: func() bool { return name != "/app" && name != "/srv" }})
+		trace.Added = append(trace.Added, failover.AddedPath{Path: name, HasContent: func() bool { return name != "/app" && name != "/srv" }})
 	}
 	observer := Observer{testRoot: stage(t, nil)}
-	got := summary(Decide(observer.Observe(t.Context(), []service.Trace{trace}, service.Spec{}), service.Spec{}), "")
+	got := summary(Decide(observer.Observe(t.Context(), []failover.Trace{trace}, service.Spec{}), service.Spec{}), "")
 	if want := "stays /data, strands /app/db, strands /settings"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
@@ -111,7 +112,7 @@ func TestFilesOfAStoppedContainer(t *testing.T) {
 func TestFoldersOfItsUser(t *testing.T) {
 	root := stage(t, []string{fmt.Sprintf("/etc/passwd=keeper:x:%d:1::/none:/usr/sbin/nologin", os.Getuid()), "/var/lib/other-name/a"})
 	observer := Observer{testRoot: root}
-	parts := observer.Observe(t.Context(), []service.Trace{{Unit: "hub.service", User: "keeper"}}, service.Spec{})
+	parts := observer.Observe(t.Context(), []failover.Trace{{Unit: "hub.service", User: "keeper"}}, service.Spec{})
 	if !slices.ContainsFunc(parts[0].Places, func(p Place) bool { return p.Path == "/var/lib/other-name" && p.Clues == Owned }) {
 		t.Errorf("%+v", parts)
 	}
@@ -188,8 +189,8 @@ func TestFoldersThatItsUserCannotWrite(t *testing.T) {
 			}
 		}
 		observer := Observer{testRoot: root}
-		trace := service.Trace{Unit: "app.service", User: "app", Words: []string{"/srv/other"}, Processes: []int{7}}
-		if got := summary(Decide(observer.Observe(t.Context(), []service.Trace{trace}, service.Spec{}), service.Spec{}), ""); got != c.want {
+		trace := failover.Trace{Unit: "app.service", User: "app", Words: []string{"/srv/other"}, Processes: []int{7}}
+		if got := summary(Decide(observer.Observe(t.Context(), []failover.Trace{trace}, service.Spec{}), service.Spec{}), ""); got != c.want {
 			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
 		}
 	}
@@ -203,7 +204,7 @@ func TestEditedScriptIsNoLostData(t *testing.T) {
 			t.Fatal(err)
 		}
 		observer := Observer{testRoot: root}
-		parts := observer.Observe(t.Context(), []service.Trace{{Unit: "app.service", Words: []string{"/opt/tools/run.py"}}}, service.Spec{})
+		parts := observer.Observe(t.Context(), []failover.Trace{{Unit: "app.service", Words: []string{"/opt/tools/run.py"}}}, service.Spec{})
 		if got := Decide(parts, service.Spec{})[0].Lost(time.Unix(1, 0)); got != want {
 			t.Errorf("%s counts as lost data: %t", file, got)
 		}
@@ -229,7 +230,7 @@ func TestFoldersOfSlapd(t *testing.T) {
 func TestLinkOfAUserIsAskedAbout(t *testing.T) {
 	testenv.Root(t)
 	root := stage(t, []string{"/home/pi/data>/srv/private", "/srv/private/a"})
-	trace := service.Trace{Part: "app", DockerRoot: service.DockerRoot, Volumes: []service.Volume{{Source: "/home/pi/data", Target: "/data"}}}
+	trace := failover.Trace{Part: "app", DockerRoot: failover.DockerRoot, Volumes: []failover.Volume{{Source: "/home/pi/data", Target: "/data"}}}
 	for _, c := range []struct {
 		link, folder int
 		want         Verdict
@@ -237,7 +238,7 @@ func TestLinkOfAUserIsAskedAbout(t *testing.T) {
 		if err := errors.Join(os.Lchown(root+"/home/pi/data", c.link, 0), os.Chown(root+"/srv/private", c.folder, 0)); err != nil {
 			t.Fatal(err)
 		}
-		parts := (&Observer{testRoot: root}).Observe(t.Context(), []service.Trace{trace}, service.Spec{})
+		parts := (&Observer{testRoot: root}).Observe(t.Context(), []failover.Trace{trace}, service.Spec{})
 		if got := Decide(parts, service.Spec{}); len(got) != 1 || got[0].Verdict != c.want {
 			t.Errorf("%+v: %+v", c, got)
 		}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/failover"
 )
 
 const (
@@ -25,7 +25,7 @@ type rights struct {
 }
 
 // rightsOf unites the rights of a unit's user with those of its processes.
-func (d disk) rightsOf(t service.Trace) *rights {
+func (d disk) rightsOf(t failover.Trace) *rights {
 	r := &rights{unlimited: t.User == "" || t.User == "root", users: []string{t.User}, groups: slices.Clone(t.Groups)}
 	a, known := d.account(t.User)
 	if known {

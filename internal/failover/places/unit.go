@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/dpkg"
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
@@ -17,7 +17,7 @@ const firstPerson = 1000
 // search collects the clues about one unit.
 type search struct {
 	*look
-	trace service.Trace
+	trace failover.Trace
 	names []string     // of the program, in the form of plain
 	users map[int]bool // that exist for this program
 	homes []string     // of all its users
@@ -26,7 +26,7 @@ type search struct {
 	code  map[string]bool
 }
 
-func (l *look) ofUnit(t service.Trace, pkg dpkg.Package, open []written) (all []Place) {
+func (l *look) ofUnit(t failover.Trace, pkg dpkg.Package, open []written) (all []Place) {
 	s := search{look: l, trace: t, users: map[int]bool{}, clues: map[string]Clue{}, code: map[string]bool{}}
 	s.names = []string{plain(t.Unit), plain(stem(t.Unit)), plain(stem(pkg.Name))}
 	s.findUsers()

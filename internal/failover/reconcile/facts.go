@@ -141,7 +141,7 @@ const (
 	Serves   Work = iota // it is restarted, like each unit
 	Awaited              // a job without which another part does not start
 	Finishes             // a job, by its restart policy
-	Unstated             // a job if it ends within service.JobTime of its first start
+	Unstated             // a job if it ends within failover.JobTime of its first start
 )
 
 // Policy is what systemd or Docker would do without edgeraft.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -17,12 +18,12 @@ func floorOf(floors []api.UsedImage, name string) (floor api.UsedImage) {
 	return floor
 }
 
-// older returns a service.OlderImageError if an image of a part is older than another one.
+// older returns a failover.OlderImageError if an image of a part is older than another one.
 func (d *decision) older(image, than api.UsedImage) error {
 	if image == than {
 		return nil
 	}
-	return service.CheckImages(service.Spec{Images: []api.UsedImage{than}, Meant: d.Meant}, []api.UsedImage{image})
+	return failover.CheckImages(service.Spec{Images: []api.UsedImage{than}, Meant: d.Meant}, []api.UsedImage{image})
 }
 
 func (d *decision) belowFloor(image Image) error {
@@ -38,7 +39,7 @@ func (d *decision) setFloor(image api.UsedImage) {
 		names = append(names, p.Name)
 	}
 	slices.Sort(names)
-	d.m.Floors, _ = service.WithImages(d.m.Floors, []api.UsedImage{image}, slices.Compact(names))
+	d.m.Floors, _ = failover.WithImages(d.m.Floors, []api.UsedImage{image}, slices.Compact(names))
 }
 
 // noteFloors takes each floor that the cluster has changed, unless this device has a later one to tell.
@@ -195,5 +196,5 @@ func (d *decision) awaitsRecord(p *part) bool {
 		return false
 	}
 	withoutAccept := service.Spec{Images: []api.UsedImage{p.Image.Used}} // a person may withdraw --accept later
-	return service.CheckImages(withoutAccept, []api.UsedImage{floorOf(d.m.Agreed, p.Name)}) != nil
+	return failover.CheckImages(withoutAccept, []api.UsedImage{floorOf(d.m.Agreed, p.Name)}) != nil
 }

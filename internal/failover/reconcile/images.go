@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -85,7 +86,7 @@ func (d *decision) upgrades(p *part) bool {
 		return false
 	}
 	rebuilt := p.note.Image.ID != "" && tagMoved(p)
-	return rebuilt || service.Upgrades(service.Spec{Images: d.m.Floors}, []api.UsedImage{p.Tagged.Used})
+	return rebuilt || failover.Upgrades(service.Spec{Images: d.m.Floors}, []api.UsedImage{p.Tagged.Used})
 }
 
 // open gives the parts their containers, once in each run.

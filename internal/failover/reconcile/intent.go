@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/failover"
 )
 
 // This file has rule 1: it finds out what a person wants of each part.
@@ -193,7 +193,7 @@ func (d *decision) isJob(p *part) bool {
 	case p.Work == Serves || p.Signalled:
 		return false
 	}
-	brief := !h.restarted && d.Now-h.since < service.JobTime
+	brief := !h.restarted && d.Now-h.since < failover.JobTime
 	return p.Work == Finishes || brief
 }
 

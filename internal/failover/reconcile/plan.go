@@ -18,7 +18,7 @@ type Plan struct {
 	End   *Ending // of the run, or nil
 	// Kept has the images of the next run by the name of their part. It is nil if that run follows the tags.
 	Kept map[string]Image
-	// Unfit is a service.OlderImageError if this device must not take the service, and otherwise nil.
+	// Unfit is a failover.OlderImageError if this device must not take the service, and otherwise nil.
 	Unfit error
 
 	// Why has a reason for each part that does not serve, by its key. Status comes from it.

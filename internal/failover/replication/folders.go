@@ -3,7 +3,7 @@ package replication
 import (
 	"path/filepath"
 
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 )
@@ -19,17 +19,17 @@ func CheckFolder(name string, agentFolders []string) error {
 	case err == nil:
 		folder = resolved
 	}
-	if err := service.CheckOwnFolders(folder, agentFolders...); err != nil {
+	if err := failover.CheckOwnFolders(folder, agentFolders...); err != nil {
 		return err
 	}
 	// A reboot wipes the signs of a copy in /run.
 	if copiedBefore(folder) || fspath.Within(filepath.Dir(folder), "/run") {
 		return nil
 	}
-	return service.CheckSystemFolders(folder)
+	return failover.CheckSystemFolders(folder)
 }
 
 // copiedBefore reports whether --files, `sync` or --data has left its state for a folder.
 func copiedBefore(folder string) bool {
-	return service.Missing([]string{folder + "/.edgeraft"}) == nil || service.Missing([]string{defaultStateDir(folder)}) == nil
+	return failover.Missing([]string{folder + "/.edgeraft"}) == nil || failover.Missing([]string{defaultStateDir(folder)}) == nil
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 	"github.com/edgeraft/edgeraft/internal/failover/runner"
@@ -55,7 +56,7 @@ func (l Lock) Start(ctx context.Context, o *runner.Options) (stop func(), err er
 
 // prepareStore checks and creates the folder for the journal and the restore points.
 func (l Lock) prepareStore() (c store.Config, err error) {
-	c.Layout = service.DataLayout(l.Spec)
+	c.Layout = failover.DataLayout(l.Spec)
 	if os.Geteuid() != 0 {
 		c.Layout.Owners = tree.NoOwners
 	}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -18,7 +19,7 @@ func TestStateDirOfLock(t *testing.T) {
 	spec := service.Spec{Data: []string{folder}}
 	for given, want := range map[string]string{"": top + "/.app.edgeraft", top + "/journal": top + "/journal"} {
 		c, err := Lock{Spec: spec, StateDir: given}.prepareStore()
-		if err != nil || c.Dir != want || service.Missing([]string{want}) != nil {
+		if err != nil || c.Dir != want || failover.Missing([]string{want}) != nil {
 			t.Errorf("with %q the state is in %q, want %q (%v)", given, c.Dir, want, err)
 		}
 	}

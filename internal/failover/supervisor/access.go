@@ -5,13 +5,13 @@ import (
 	"os"
 	"slices"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/profile"
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 // observeGrant adds the rights of --access to a profile, so that standbys compare them with the holder's. It
 // returns why the service could not use its socket on this device.
-func observeGrant(accepted service.Accepted, p *profile.Profile) error {
+func observeGrant(accepted failover.Accepted, p *profile.Profile) error {
 	if accepted.Spec.Access == "" {
 		return nil
 	}

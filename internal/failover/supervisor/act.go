@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"slices"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 	"github.com/edgeraft/edgeraft/internal/failover/runner"
@@ -85,7 +86,7 @@ func (s *supervisor) act(ctx context.Context, a reconcile.Action) error {
 		return redefine(ctx, s.agent, s.name, func(spec *service.Spec) (changed bool) {
 			changed = spec.Stopped
 			spec.Stopped = false
-			service.Place(spec, s.order.Load().Device)
+			failover.Place(spec, s.order.Load().Device)
 			return changed
 		})
 	case reconcile.Check:

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
@@ -38,7 +39,7 @@ func (p *project) decides(ctx context.Context) bool {
 
 // ranWellLast stays true while the service fails on other devices: only that device keeps no profile of another one.
 func ranWellLast(name string) bool {
-	_, err := os.Stat(service.ReferenceFile(name))
+	_, err := os.Stat(failover.ReferenceFile(name))
 	return errors.Is(err, fs.ErrNotExist)
 }
 
@@ -62,7 +63,7 @@ func (p *project) adopt(ctx context.Context) {
 	if !p.decides(ctx) {
 		return
 	}
-	if service.Changes.Held() {
+	if failover.Changes.Held() {
 		return // the command may write the same files
 	}
 	next, resolved, err := p.Load().Reread(ctx, made, p.keeper.latest.Load().Memory.Making)
@@ -110,7 +111,7 @@ func (p *project) adoptRemoval(ctx context.Context) {
 	}
 	question := fmt.Sprint(sum, missing)
 	newRemoval := len(missing) > 0 && question != p.unshrunk
-	if !newRemoval || service.Changes.Held() || !p.decides(ctx) {
+	if !newRemoval || failover.Changes.Held() || !p.decides(ctx) {
 		return
 	}
 	next, resolved, err := current.Without(ctx, missing)
@@ -125,9 +126,9 @@ func (p *project) adoptRemoval(ctx context.Context) {
 
 // accept stores the configuration first, so that no restart goes back to the earlier one.
 func (p *project) accept(ctx context.Context, next *compose.Project, resolved []byte) error {
-	stored, _ := os.ReadFile(service.ComposeFile(p.name)) // it is replaced then
+	stored, _ := os.ReadFile(failover.ComposeFile(p.name)) // it is replaced then
 	if !bytes.Equal(stored, resolved) {
-		if err := smallfile.Replace(service.ComposeFile(p.name), resolved); err != nil {
+		if err := smallfile.Replace(failover.ComposeFile(p.name), resolved); err != nil {
 			return fmt.Errorf("store the Compose configuration: %w", err)
 		}
 		logf("the configuration of the containers that were started by hand is adopted")
@@ -154,7 +155,7 @@ func (p *project) accept(ctx context.Context, next *compose.Project, resolved []
 }
 
 func acceptSum(name, sum string) error {
-	accepted, err := service.LoadAccepted(name)
+	accepted, err := failover.LoadAccepted(name)
 	if err != nil {
 		return err
 	}
@@ -163,8 +164,8 @@ func acceptSum(name, sum string) error {
 	if err != nil {
 		return err
 	}
-	if err := smallfile.Replace(service.AcceptedFile(name), text); err != nil {
+	if err := smallfile.Replace(failover.AcceptedFile(name), text); err != nil {
 		return fmt.Errorf("store the accepted definition: %w", err)
 	}
-	return os.Chmod(service.AcceptedFile(name), 0o644) // the agent reads it
+	return os.Chmod(failover.AcceptedFile(name), 0o644) // the agent reads it
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/runner"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
@@ -106,7 +107,7 @@ func refuseAlone(last *lastHold, locks []api.Lock) error {
 	return nil
 }
 
-// serveForcePin answers service.TopicForcePin.
+// serveForcePin answers failover.TopicForcePin.
 func (s *supervisor) serveForcePin(ctx context.Context, from string, request []byte) ([]byte, error) {
 	last := s.last.hold.Load()
 	locks, err := s.agent.LocksHere(ctx)
@@ -124,7 +125,7 @@ func (s *supervisor) serveForcePin(ctx context.Context, from string, request []b
 			return nil, err
 		}
 	}
-	if _, stored := s.pin.Stored(); stored || string(request) != service.ForcePinConfirmed {
+	if _, stored := s.pin.Stored(); stored || string(request) != failover.ForcePinConfirmed {
 		return nil, nil
 	}
 	err = s.last.change(func(*lastHold) *lastHold { return &lastHold{storedPin: last.storedPin, Forced: true} })

@@ -40,7 +40,7 @@ func (c *crossings) prove(all []profile.Crossing) error {
 	return nil
 }
 
-// serveTestPassed answers service.TopicTestPassed.
+// serveTestPassed answers failover.TopicTestPassed.
 func (i *inspector) serveTestPassed(context.Context, string, []byte) ([]byte, error) {
 	i.reference.crossings.passed.Store(true)
 	i.reinspect.Wake()

@@ -11,6 +11,7 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 	"github.com/edgeraft/edgeraft/internal/failover/replication"
@@ -33,10 +34,10 @@ func (s *supervisor) startData() (stop func()) {
 		return accepted
 	}
 	host, _ := os.Hostname() // it is only a label
-	layout := service.DataLayout(accepted)
+	layout := failover.DataLayout(accepted)
 	data := replication.New(replication.Config{
 		Agent: s.agent, Name: s.name, Device: host, Spec: accepted, Newest: newest,
-		Store:   store.Config{Layout: layout, Dir: service.DataStateDir(s.name)},
+		Store:   store.Config{Layout: layout, Dir: failover.DataStateDir(s.name)},
 		Program: s, Reporter: s.reporter, Log: logf, Outdated: s.checkFolders,
 		Supervised: true, MayMove: s.mayLeaveFullDisk,
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/places"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
@@ -68,11 +69,11 @@ func (i *inspector) watchData(ctx context.Context, spec service.Spec) {
 
 // lookAtPlaces finds the data that stays behind, and the links into the folders.
 func (i *inspector) lookAtPlaces(ctx context.Context, spec service.Spec) error {
-	added, err := os.Stat(service.AcceptedFile(i.name))
+	added, err := os.Stat(failover.AcceptedFile(i.name))
 	if err != nil {
 		return err
 	}
-	var traces []service.Trace
+	var traces []failover.Trace
 	for _, u := range i.units {
 		found, err := u.Traces(ctx)
 		if err != nil {
@@ -125,7 +126,7 @@ func onStopAdvice(spec service.Spec) string {
 // network file systems.
 func refusedFolders(spec service.Spec) []api.ServiceWarning {
 	for _, folder := range service.Folders(spec) {
-		if err := cmp.Or(service.CheckOwnFolders(folder), service.CheckSystemFolders(folder)); err != nil && !service.Meant(spec, folder) {
+		if err := cmp.Or(failover.CheckOwnFolders(folder), failover.CheckSystemFolders(folder)); err != nil && !service.Meant(spec, folder) {
 			flag := "--data= --data auto"
 			if slices.Contains(spec.Files, folder) {
 				flag = "--files= --data auto"
@@ -144,7 +145,7 @@ func misreadFolders(spec service.Spec) []api.ServiceWarning {
 	for _, folder := range spec.Data {
 		mounted := strings.ReplaceAll(folder, "$$", "$")
 		follows := fspath.WithinAny(mounted, spec.Data...)
-		if spec.Compose != "" && !follows && !service.Meant(spec, mounted) && service.Missing([]string{mounted}) == nil {
+		if spec.Compose != "" && !follows && !service.Meant(spec, mounted) && failover.Missing([]string{mounted}) == nil {
 			return []api.ServiceWarning{{
 				Cause: api.CauseStaysBehind, Subject: mounted,
 				Text: fmt.Sprintf("data in %s stays behind at a failover, because %s is copied in its place", mounted, folder),

@@ -12,6 +12,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client/held"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 	"github.com/edgeraft/edgeraft/internal/failover/dpkg"
@@ -92,7 +93,7 @@ func (s *supervisor) look(ctx context.Context, f *reconcile.Facts, m reconcile.M
 	f.Meant = spec.Meant
 	if known.order != nil && known.order.Spec != nil {
 		f.Cluster = &reconcile.Cluster{Order: spec.Restarts, Halted: spec.Stopped, Record: reconcile.Record{Floors: spec.Images, Unfinished: spec.Unfinished}}
-		f.Cluster.Returns = service.Returns(*spec, known.order.Device)
+		f.Cluster.Returns = failover.Returns(*spec, known.order.Device)
 	}
 	f.Role = reconcile.Down
 	if r == nil {
@@ -179,7 +180,7 @@ func (d *device) edited(ctx context.Context) bool {
 func (d *device) takeCensus(ctx context.Context) {
 	ctx, stop := context.WithCancel(ctx)
 	counted := make(chan tree.Census, 1)
-	go func() { counted <- tree.TakeCensus(ctx, service.DataLayout(d.accepted.Spec)) }()
+	go func() { counted <- tree.TakeCensus(ctx, failover.DataLayout(d.accepted.Spec)) }()
 	d.census = sync.OnceValue(func() tree.Census {
 		stop()
 		return <-counted

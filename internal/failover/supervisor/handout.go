@@ -7,14 +7,14 @@ import (
 	"fmt"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/failover/fetch"
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 // handOut answers fetch.Topic. It reads root's consent anew, which changes without a restart.
 func (p *project) handOut(ctx context.Context, _ string, _ []byte) ([]byte, error) {
-	accepted, err := service.LoadAccepted(p.name)
+	accepted, err := failover.LoadAccepted(p.name)
 	if err != nil {
 		return nil, err
 	}

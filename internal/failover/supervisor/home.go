@@ -7,6 +7,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 	"github.com/edgeraft/edgeraft/internal/failover/replication"
 	"github.com/edgeraft/edgeraft/internal/reason"
@@ -20,12 +21,12 @@ const leaveTimeout = 3 * time.Second
 // returns implements runner.Options.Returns.
 func (s *supervisor) returns() bool {
 	order := s.order.Load()
-	return order != nil && order.Spec != nil && service.Returns(*order.Spec, order.Device)
+	return order != nil && order.Spec != nil && failover.Returns(*order.Spec, order.Device)
 }
 
 // reservation returns an error if the service is reserved for another device.
 func reservation(order api.ServiceOrder) error {
-	if order.Spec == nil || !service.ReservedElsewhere(*order.Spec, order.Device) {
+	if order.Spec == nil || !failover.ReservedElsewhere(*order.Spec, order.Device) {
 		return nil
 	}
 	err := fmt.Errorf("its holder was shut down while it waited for you to start it; to start it on a standby instead, "+
@@ -64,7 +65,7 @@ func (s *supervisor) noteLeaving(ctx context.Context) {
 	}
 	waits := s.dormant.Load()
 	for {
-		err := redefine(ctx, s.agent, s.name, func(spec *service.Spec) bool { return service.Leave(spec, f.order.Device, waits) })
+		err := redefine(ctx, s.agent, s.name, func(spec *service.Spec) bool { return failover.Leave(spec, f.order.Device, waits) })
 		if err == nil {
 			return
 		}
@@ -78,7 +79,7 @@ func (s *supervisor) noteLeaving(ctx context.Context) {
 // stay ends the way home, because the return would undo a change that a person has made on this device.
 func (s *supervisor) stay(ctx context.Context, changed string) {
 	device := s.order.Load().Device
-	err := redefine(ctx, s.agent, s.name, func(spec *service.Spec) bool { return service.Place(spec, device) })
+	err := redefine(ctx, s.agent, s.name, func(spec *service.Spec) bool { return failover.Place(spec, device) })
 	if err == nil { // otherwise the next inspection tries again
 		logf("the service does not return to the device that has rebooted, because %s has changed here", changed)
 	}
@@ -92,7 +93,7 @@ func (s *supervisor) noteArrivals(ctx context.Context) {
 		if !defined || decided.facts.Role != reconcile.Holding {
 			return false
 		}
-		arrive := func(spec *service.Spec) bool { return service.Arrive(spec, order.Device) }
+		arrive := func(spec *service.Spec) bool { return failover.Arrive(spec, order.Device) }
 		if !order.Shutdown && arrive(new(*order.Spec)) {
 			_ = redefine(ctx, s.agent, s.name, arrive) // the next round tries again
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/conffile"
 	"github.com/edgeraft/edgeraft/internal/failover/systemd"
 	"github.com/edgeraft/edgeraft/internal/reason"
@@ -66,7 +67,7 @@ func newInspector(s *supervisor) *inspector {
 	i := &inspector{
 		supervisor: s, yields: s.accepted.Yields, began: time.Now(), lastFine: time.Now(), changedRole: time.Now(),
 		files:     &conffile.Reader{Follows: service.Folders(s.accepted.Spec)},
-		reference: openReference(s.agent, s.accepted.Spec, service.ReferenceFile(s.name), service.ProvenFile(s.name)),
+		reference: openReference(s.agent, s.accepted.Spec, failover.ReferenceFile(s.name), failover.ProvenFile(s.name)),
 	}
 	i.reference.recall(s.last.hold.Load())
 	return i
@@ -208,7 +209,7 @@ func (i *inspector) spec() *service.Spec {
 	return nil
 }
 
-// yield implements service.Accepted.Yields, until the service has had a holder or no unprotected copy.
+// yield implements failover.Accepted.Yields, until the service has had a holder or no unprotected copy.
 func (i *inspector) yield(ctx context.Context) error {
 	if !i.yields {
 		return nil
@@ -268,7 +269,7 @@ func (i *inspector) follow(ctx context.Context) {
 	if spec.Version == i.followed.version && time.Since(i.followed.at) < followEvery {
 		return
 	}
-	if service.Changes.Held() {
+	if failover.Changes.Held() {
 		return // the change may come from this device, whose command then accepts it
 	}
 	program, err := os.Executable()

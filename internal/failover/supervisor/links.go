@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/profile"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
@@ -17,7 +18,7 @@ func missingLinks(spec service.Spec) (all profile.Differences) {
 	for _, link := range slices.Sorted(maps.Keys(spec.DataLinks)) {
 		target := spec.DataLinks[link]
 		written, _ := os.Readlink(link) // it also tells before the copy has brought the target
-		if written == target || service.SameFolder(link, target) {
+		if written == target || failover.SameFolder(link, target) {
 			continue
 		}
 		command := format.Command("sudo ln -sT %s %s", target, link)

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/conffile"
 	"github.com/edgeraft/edgeraft/internal/failover/profile"
 	"github.com/edgeraft/edgeraft/internal/failover/systemd"
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -21,7 +21,7 @@ type observation struct {
 	profile     profile.Profile
 	whole       bool // each resource has described itself
 	faults      profile.Differences
-	unplugged   []error // as in service.Inspection
+	unplugged   []error // as in failover.Inspection
 	problem     error   // why this device could not run the service
 	unfreezable error
 	address     error // why this device cannot hold the virtual IP
@@ -38,7 +38,7 @@ func (w *workload) observe(ctx context.Context, files *conffile.Reader) observat
 		o.problem = cmp.Or(o.problem, err)
 		o.unfreezable = cmp.Or(o.unfreezable, found.Unfreezable)
 	}
-	o.problem = cmp.Or(o.problem, service.Missing(w.accepted.Spec.Files), observeGrant(w.accepted, &o.profile))
+	o.problem = cmp.Or(o.problem, failover.Missing(w.accepted.Spec.Files), observeGrant(w.accepted, &o.profile))
 	return o
 }
 

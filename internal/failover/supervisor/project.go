@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/failover/conffile"
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -16,7 +17,7 @@ import (
 )
 
 // project is the Compose project of a service, whose configuration changes with each adoption. It implements
-// service.Resource.
+// failover.Resource.
 type project struct {
 	atomic.Pointer[compose.Project]
 	name string // of the service
@@ -55,7 +56,7 @@ func (p *project) Watch(ctx context.Context, changed func()) {
 	p.Load().Watch(ctx, changed)
 }
 
-func (p *project) Inspect(ctx context.Context, files *conffile.Reader) (service.Inspection, error) {
+func (p *project) Inspect(ctx context.Context, files *conffile.Reader) (failover.Inspection, error) {
 	return p.Load().Inspect(ctx, files, p.keeper.latest.Load().Kept)
 }
 
@@ -85,9 +86,9 @@ func redefine(ctx context.Context, agent *client.Client, name string, change fun
 	return agent.DefineService(ctx, *order.Spec)
 }
 
-// withCure adds what a person can do to a service.OlderImageError.
+// withCure adds what a person can do to a failover.OlderImageError.
 func (p *project) withCure(err error) error {
-	var older service.OlderImageError
+	var older failover.OlderImageError
 	if !errors.As(err, &older) {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -23,7 +24,7 @@ type variablesWatch struct {
 }
 
 func (w *variablesWatch) changed(ctx context.Context, spec service.Spec) bool {
-	path := service.ComposeFile(spec.Name)
+	path := failover.ComposeFile(spec.Name)
 	info, err := os.Stat(path)
 	touched := compose.VariablesTouched(spec)
 	if err != nil || !touched.After(info.ModTime()) {
@@ -128,7 +129,7 @@ func (w *workload) stopWarnings(down bool) (all []api.ServiceWarning) {
 		all = append(all, api.ServiceWarning{
 			Cause: api.CauseStopUnsaved,
 			Text:  "a reboot may start what you have stopped: " + decided.unstored.Error(),
-			Next:  "df -h " + service.AcceptedDir,
+			Next:  "df -h " + failover.AcceptedDir,
 		})
 	default:
 		all = append(all, api.ServiceWarning{Cause: api.CauseStartUnsaved, Text: "a reboot may start other images than those that run: " + decided.unstored.Error()})

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 const (
@@ -84,7 +84,7 @@ func (i *inspector) tendImages(ctx context.Context) {
 
 // mayPull reads root's consent anew, which changes without a restart.
 func (p *project) mayPull() bool {
-	accepted, err := service.LoadAccepted(p.name)
+	accepted, err := failover.LoadAccepted(p.name)
 	return err == nil && accepted.AllowPull
 }
 

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/failover"
 )
 
 const (
@@ -15,17 +15,17 @@ const (
 	maxQuoteBytes = 400
 )
 
-// quotes keeps the service.Quotes of this device. The zero value is ready.
+// quotes keeps the failover.Quotes of this device. The zero value is ready.
 type quotes struct {
 	mu  sync.Mutex
-	all service.Quotes
+	all failover.Quotes
 }
 
 func (q *quotes) note(failure, quote string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.all == nil || len(q.all) >= maxQuotes {
-		q.all = service.Quotes{}
+		q.all = failover.Quotes{}
 	}
 	delete(q.all, failure)
 	if failure != "" && quote != "" {
@@ -34,12 +34,12 @@ func (q *quotes) note(failure, quote string) {
 }
 
 func (q *quotes) noteError(err error) {
-	if e, ok := errors.AsType[service.QuotedError](err); ok {
+	if e, ok := errors.AsType[failover.QuotedError](err); ok {
 		q.note(e.Failure, e.Quote)
 	}
 }
 
-// serve answers service.TopicQuotes.
+// serve answers failover.TopicQuotes.
 func (q *quotes) serve(context.Context, string, []byte) ([]byte, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/profile"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
@@ -112,7 +113,7 @@ func openReference(agent profileAgent, spec service.Spec, path, provenPath strin
 
 // recall tells a new supervisor of the last hold, which is nil if the service was elsewhere.
 func (r *reference) recall(last *lastHold) {
-	wasHome := last != nil && !service.StandsIn(last.Spec, last.Lock.Owner)
+	wasHome := last != nil && !failover.StandsIn(last.Spec, last.Lock.Owner)
 	r.ran = wasHome && r.theirs == nil
 }
 
@@ -127,8 +128,8 @@ func (r *reference) changesOfStandIn(own profile.Profile) profile.Differences {
 // follow takes the way home from an order.
 func (r *reference) follow(order *api.ServiceOrder) {
 	if order != nil && order.Spec != nil {
-		r.returns = service.Returns(*order.Spec, order.Device)
-		r.standsIn = service.StandsIn(*order.Spec, order.Device)
+		r.returns = failover.Returns(*order.Spec, order.Device)
+		r.standsIn = failover.StandsIn(*order.Spec, order.Device)
 	}
 }
 

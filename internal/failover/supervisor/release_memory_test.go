@@ -6,18 +6,18 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/memory"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 const (
-	memoryInRun  = service.RuntimeDir + "/shop/parts.json"
-	memoryOnCard = service.AcceptedDir + "/shop/parts.json"
+	memoryInRun  = failover.RuntimeDir + "/shop/parts.json"
+	memoryOnCard = failover.AcceptedDir + "/shop/parts.json"
 )
 
 // loadMemory expects that the memory of the shop comes whole from the file at path, and has seen the last `service add`.
-func loadMemory(t *testing.T, root service.Root, path string) reconcile.Memory {
+func loadMemory(t *testing.T, root failover.Root, path string) reconcile.Memory {
 	t.Helper()
 	file := memory.File{Root: root, Name: "shop"}
 	m, err := file.Load()

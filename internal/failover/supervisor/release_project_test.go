@@ -11,6 +11,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/failover/memory"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
@@ -19,9 +20,9 @@ import (
 
 // releasedShop unpacks what the real supervisor of a release has stored on a device, after `docker compose stop app`
 // on the holder: scripts/make-fixtures.sh.
-func releasedShop(t *testing.T, release, device string) (service.Root, service.Spec) {
+func releasedShop(t *testing.T, release, device string) (failover.Root, service.Spec) {
 	t.Helper()
-	root := service.Root(t.TempDir())
+	root := failover.Root(t.TempDir())
 	archive := filepath.Join("testdata", release, device+".tar.gz")
 	if out, err := exec.Command("tar", "-xzf", archive, "-C", string(root)).CombinedOutput(); err != nil {
 		t.Fatalf("unpack %s: %v: %s", archive, err, out)
@@ -30,7 +31,7 @@ func releasedShop(t *testing.T, release, device string) (service.Root, service.S
 	if err != nil {
 		t.Fatal(err)
 	}
-	expectWholeFile(t, &accepted, root.Path(service.AcceptedFile("shop")))
+	expectWholeFile(t, &accepted, root.Path(failover.AcceptedFile("shop")))
 	return root, accepted.Spec
 }
 
@@ -63,14 +64,14 @@ func expectWholeFile[T any](t *testing.T, loaded *T, path string) {
 func TestStoppedPartOfReleaseStaysDown(t *testing.T) {
 	root, spec := releasedShop(t, lab.FifthRelease, "holder")
 	t.Run("after a restart of the supervisor", func(t *testing.T) { expectStoppedApp(t, root, spec) })
-	if err := os.Remove(root.Path(service.RuntimeDir + "/shop/wait.json")); err != nil {
+	if err := os.Remove(root.Path(failover.RuntimeDir + "/shop/wait.json")); err != nil {
 		t.Fatal(err)
 	}
 	t.Run("after a boot", func(t *testing.T) { expectStoppedApp(t, root, spec) })
 }
 
-func expectStoppedApp(t *testing.T, root service.Root, spec service.Spec) {
-	resolved, err := os.ReadFile(root.Path(service.ComposeFile("shop")))
+func expectStoppedApp(t *testing.T, root failover.Root, spec service.Spec) {
+	resolved, err := os.ReadFile(root.Path(failover.ComposeFile("shop")))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,14 +103,14 @@ func expectStoppedApp(t *testing.T, root service.Root, spec service.Spec) {
 	for name, n := range m.Notes {
 		inherited.IDs[name] = n.Image.ID
 	}
-	expectWholeFile(t, &inherited, root.Path(service.AcceptedDir+"/shop/images.json"))
+	expectWholeFile(t, &inherited, root.Path(failover.AcceptedDir+"/shop/images.json"))
 }
 
 func TestLastHoldOfReleaseOpensWhole(t *testing.T) {
 	forEachProject(t, func(t *testing.T, release string) {
 		root, _ := releasedShop(t, release, "holder")
 		var last lastHoldFile
-		last.load(root.Path(service.LastHoldFile("shop")))
+		last.load(root.Path(failover.LastHoldFile("shop")))
 		expectWholeFile(t, last.hold.Load(), last.path)
 	})
 }
@@ -117,7 +118,7 @@ func TestLastHoldOfReleaseOpensWhole(t *testing.T) {
 func TestHoldersProfileOfReleaseOpensWhole(t *testing.T) {
 	forEachProject(t, func(t *testing.T, release string) {
 		root, spec := releasedShop(t, release, "standby")
-		r := openReference(nil, spec, root.Path(service.ReferenceFile("shop")), root.Path(service.ProvenFile("shop")))
+		r := openReference(nil, spec, root.Path(failover.ReferenceFile("shop")), root.Path(failover.ProvenFile("shop")))
 		expectWholeFile(t, r.theirs, r.path)
 	})
 }
@@ -128,7 +129,7 @@ func TestDefinitionAndPinOfLaterReleasesOpenWhole(t *testing.T) {
 
 func expectDefinitionAndPin(t *testing.T, release string) {
 	dir := filepath.Join("testdata", release)
-	accepted, err := service.ReadAccepted(dir + "/service.json")
+	accepted, err := failover.ReadAccepted(dir + "/service.json")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -30,8 +31,8 @@ func releasedSpecs() map[string]service.Spec {
 
 func TestAcceptedDefinitionOfReleaseOpensWhole(t *testing.T) {
 	for release, spec := range releasedSpecs() {
-		got, err := service.ReadAccepted(filepath.Join("testdata", release, "service.json"))
-		want := service.Accepted{Format: 1, Spec: spec, Agent: "/run/edgeraft/edgeraft.sock", Interface: "eth0", Follow: true, Yields: true}
+		got, err := failover.ReadAccepted(filepath.Join("testdata", release, "service.json"))
+		want := failover.Accepted{Format: 1, Spec: spec, Agent: "/run/edgeraft/edgeraft.sock", Interface: "eth0", Follow: true, Yields: true}
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %+v, %v; want %+v", release, got, err, want)
 		}

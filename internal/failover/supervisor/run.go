@@ -12,13 +12,13 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client/held"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/fence"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 	"github.com/edgeraft/edgeraft/internal/failover/runner"
 	"github.com/edgeraft/edgeraft/internal/failover/silence"
 	"github.com/edgeraft/edgeraft/internal/failover/systemd"
 	"github.com/edgeraft/edgeraft/internal/reason"
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -221,7 +221,7 @@ func (r *run) settle(enough func(*round) bool) {
 
 // stopResource reports a unit that is slow to stop. A unit without a stop timeout may never end, and only a
 // person knows whether it may be signalled again: some programs give up their last save at a second SIGTERM.
-func (r *run) stopResource(ctx context.Context, resource service.Resource) error {
+func (r *run) stopResource(ctx context.Context, resource failover.Resource) error {
 	unit, isUnit := resource.(*systemd.Unit)
 	if !isUnit {
 		return resource.Stop(ctx)

@@ -15,11 +15,11 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client/held"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/fence"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 	"github.com/edgeraft/edgeraft/internal/failover/runner"
 	"github.com/edgeraft/edgeraft/internal/reason"
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
@@ -37,7 +37,7 @@ type rig struct {
 }
 
 type fakeResource struct {
-	service.Resource // for the methods that a run does not call
+	failover.Resource // for the methods that a run does not call
 	reconcile.Part
 	rig   *rig
 	hangs bool // in its start
@@ -69,7 +69,7 @@ func newRig(t *testing.T) *rig {
 	r.db = &fakeResource{rig: r, Part: reconcile.Part{Key: "db", Name: "db", Unit: true, State: reconcile.Stopped}}
 	r.app = &fakeResource{rig: r, Part: reconcile.Part{Key: "app", Name: "app", Unit: true, State: reconcile.Stopped}}
 	r.app.Needs = []reconcile.Need{{Name: "db", Optional: true}}
-	r.resources = []service.Resource{r.db, r.app}
+	r.resources = []failover.Resource{r.db, r.app}
 	r.writeGroup("cgroup.freeze", "0")
 	return r
 }

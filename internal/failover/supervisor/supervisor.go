@@ -20,6 +20,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/data/filesync"
 	"github.com/edgeraft/edgeraft/internal/failover/fetch"
 	"github.com/edgeraft/edgeraft/internal/failover/profile"
@@ -95,14 +96,14 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if s.pin, err = loadPin(service.PinFile(s.name), s.order.Load); err != nil {
+	if s.pin, err = loadPin(failover.PinFile(s.name), s.order.Load); err != nil {
 		return err
 	}
 	s.reporter = runner.NewReporter(s.agent, s.name, true)
 	s.reporter.Update(func(r *api.ProgramReport) { r.Generation = service.SupervisorGeneration })
 	defer s.reporter.Close()
 	defer s.startData()()
-	s.last.load(service.LastHoldFile(s.name))
+	s.last.load(failover.LastHoldFile(s.name))
 	s.resumeAlone(survivor != nil)
 
 	defer s.thawEarly()
@@ -122,14 +123,14 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	tasks.Go(func() { s.noteHolders(ctx) })
 	tasks.Go(func() { s.noteArrivals(ctx) })
 	tasks.Go(func() { s.rejoin(ctx) })
-	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, service.TopicForcePin, s.serveForcePin) })
+	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, failover.TopicForcePin, s.serveForcePin) })
 	tasks.Go(func() { idle.Adapt(ctx, s.reporter.Holds) })
 	inspector := newInspector(s)
 	tasks.Go(func() { inspector.run(ctx) })
 	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, profile.Topic, inspector.reference.serve) })
-	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, service.TopicLogs, s.logs) })
-	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, service.TopicQuotes, s.quotes.serve) })
-	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, service.TopicTestPassed, inspector.serveTestPassed) })
+	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, failover.TopicLogs, s.logs) })
+	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, failover.TopicQuotes, s.quotes.serve) })
+	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, failover.TopicTestPassed, inspector.serveTestPassed) })
 	if s.project != nil {
 		tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, fetch.Topic, s.project.handOut) })
 	}

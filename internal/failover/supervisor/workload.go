@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/failover/fence"
 	"github.com/edgeraft/edgeraft/internal/failover/silence"
@@ -13,7 +14,7 @@ import (
 
 // workload has the resources of a service on this device. It implements runner.Workload.
 type workload struct {
-	accepted service.Accepted
+	accepted failover.Accepted
 	gate     fence.Gate
 	slice    fence.Slice
 	packets  packets
@@ -23,7 +24,7 @@ type workload struct {
 	// competesAs is the definition with which this device competes for the lock.
 	competesAs atomic.Pointer[service.Spec]
 
-	resources []service.Resource // in the order of their start
+	resources []failover.Resource // in the order of their start
 	units     []*systemd.Unit
 	project   *project // nil without a Compose file
 
@@ -43,7 +44,7 @@ type workload struct {
 }
 
 func openWorkload(name string) (*workload, error) {
-	accepted, err := service.LoadAccepted(name)
+	accepted, err := failover.LoadAccepted(name)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +58,7 @@ func openWorkload(name string) (*workload, error) {
 	w.guard.name = name
 	w.guard.manager = manager
 	for _, unitName := range accepted.Spec.Units {
-		unit := &systemd.Unit{Manager: manager, Name: unitName, Slice: service.Slice(name)}
+		unit := &systemd.Unit{Manager: manager, Name: unitName, Slice: failover.Slice(name)}
 		w.units = append(w.units, unit)
 		w.resources = append(w.resources, unit)
 	}

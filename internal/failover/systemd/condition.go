@@ -11,8 +11,8 @@ import (
 
 	"github.com/godbus/dbus/v5"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
 )
 
@@ -82,7 +82,7 @@ func (u *Unit) observe(ctx context.Context, s state) (observation, error) {
 // isJob reports whether an active unit whose commands have ended needs no process. Type=forking promises a
 // daemon, also in the units that systemd makes of init scripts, which all have RemainAfterExit=yes.
 func (s observation) isJob() bool {
-	return s.kind == "oneshot" || (s.kind != "forking" && s.code == codeExited && s.ran < service.JobTime)
+	return s.kind == "oneshot" || (s.kind != "forking" && s.code == codeExited && s.ran < failover.JobTime)
 }
 
 // asksForRestart reports whether the program has ended with one of these codes, as Home Assistant does

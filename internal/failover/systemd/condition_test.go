@@ -9,8 +9,8 @@ import (
 
 	"github.com/godbus/dbus/v5"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 func TestConditionOfAUnit(t *testing.T) {
@@ -135,7 +135,7 @@ func TestOutcomeOfARestart(t *testing.T) {
 		a := f.unit("a.service")
 		a.startsAs, a.jobResult, a.refusal = c.startsAs, c.jobResult, c.refusal
 		maps.Copy(a.properties, c.properties)
-		err := (&Unit{Manager: m, Name: a.Name, Slice: service.Slice("a")}).RestartAlone(t.Context())
+		err := (&Unit{Manager: m, Name: a.Name, Slice: failover.Slice("a")}).RestartAlone(t.Context())
 		if !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s: %v", what, err)
 		}
@@ -147,7 +147,7 @@ func TestFirstStartMayFailOnlyWithAPolicy(t *testing.T) {
 		f, m := newFakeSystemd(t)
 		f.unit("a.service").startsAs = "activating/auto-restart"
 		f.unit("a.service").properties["DropInPaths"] = []string{unitFile(t, text)}
-		if err := (&Unit{Manager: m, Name: "a.service", Slice: service.Slice("a")}).Start(t.Context()); (err != nil) != fails {
+		if err := (&Unit{Manager: m, Name: "a.service", Slice: failover.Slice("a")}).Start(t.Context()); (err != nil) != fails {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

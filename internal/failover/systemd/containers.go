@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/lazy"
@@ -67,7 +68,7 @@ func checkContainers(c execCommand) error {
 func StartsContainers(line string) bool { return docker().MatchString(line) }
 
 // ComposeStarter returns an enabled unit below a root folder that starts the Compose project in a folder, or "".
-func ComposeStarter(root service.Root, dir string) string {
+func ComposeStarter(root failover.Root, dir string) string {
 	links, _ := filepath.Glob(root.Path(service.UnitDir + "/*.target.wants/*.service")) // the pattern is valid
 	names := regexp.MustCompile(`[=\s"']-?` + regexp.QuoteMeta(dir) + `([/\s"';]|$)`)
 	for _, link := range links {
@@ -90,7 +91,7 @@ func ComposeStarter(root service.Root, dir string) string {
 }
 
 // enabledText returns the file and the drop-ins of an enabled unit, with its instance in place of the specifiers.
-func enabledText(root service.Root, link string) string {
+func enabledText(root failover.Root, link string) string {
 	name := filepath.Base(link)
 	dropIns, _ := filepath.Glob(root.Path(service.UnitDir + "/" + name + ".d/*.conf")) // an odd name has none
 	var all string

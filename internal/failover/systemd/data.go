@@ -6,12 +6,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/failover"
 )
 
 // traces returns what systemd knows about the data of a unit.
-func (m *Manager) traces(ctx context.Context, p *properties, s state, commands []execCommand) []service.Trace {
-	t := service.Trace{
+func (m *Manager) traces(ctx context.Context, p *properties, s state, commands []execCommand) []failover.Trace {
+	t := failover.Trace{
 		Part:    s.Name,
 		Unit:    s.Name,
 		File:    property[string](p, "Unit", "FragmentPath"),
@@ -43,11 +43,11 @@ func (m *Manager) traces(ctx context.Context, p *properties, s state, commands [
 	for _, process := range processes {
 		t.Processes = append(t.Processes, int(process.PID))
 	}
-	return []service.Trace{t}
+	return []failover.Trace{t}
 }
 
 // Traces returns the traces of Describe, without its search through all processes and related units.
-func (u *Unit) Traces(ctx context.Context) ([]service.Trace, error) {
+func (u *Unit) Traces(ctx context.Context) ([]failover.Trace, error) {
 	s, err := u.Manager.usableState(ctx, u.Name)
 	if err != nil {
 		return nil, err

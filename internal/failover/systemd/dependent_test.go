@@ -4,15 +4,16 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/fence"
 	"github.com/edgeraft/edgeraft/internal/failover/profile"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 func TestJobOfTwoServicesOnTwoDevicesIsAFinding(t *testing.T) {
-	root := service.Root(t.TempDir())
+	root := failover.Root(t.TempDir())
 	holder := profile.Holder{Profile: profile.Profile{Jobs: []string{"a.service"}}}
-	for want, path := range []string{service.JobDropIn("a.service", "broker"), fence.GateOf("broker").OpenFile()} {
+	for want, path := range []string{failover.JobDropIn("a.service", "broker"), fence.GateOf("broker").OpenFile()} {
 		if err := WriteFile(root.Path(path), nil, 0o644); err != nil {
 			t.Fatal(err)
 		}

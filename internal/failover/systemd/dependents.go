@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/memory"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
@@ -18,8 +19,8 @@ const maxDependents = 256
 
 // These are variables for tests.
 var (
-	marksDir     = service.RuntimeDir + ".interrupted"
-	changes      = service.Changes
+	marksDir     = failover.RuntimeDir + ".interrupted"
+	changes      = failover.Changes
 	waitingUnits = memory.AllHeld
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/godbus/dbus/v5"
 
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
@@ -35,7 +35,7 @@ type fakeSystemd map[string]*fakeUnit
 
 func newFakeSystemd(t *testing.T) (fakeSystemd, *Manager) {
 	marksDir = t.TempDir()
-	changes = service.ChangeLock(filepath.Join(t.TempDir(), "lock"))
+	changes = failover.ChangeLock(filepath.Join(t.TempDir(), "lock"))
 	waitingUnits = func() []string { return nil }
 	f := fakeSystemd{}
 	m := new(Manager)

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/fence"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
@@ -26,7 +27,7 @@ const ExitHalted = 3
 // other text of a user.
 type Files struct {
 	Spec    service.Spec
-	Access  service.LocalAccess
+	Access  failover.LocalAccess
 	Program string // path of edgeraft
 	Group   uint32 // that may use the agent's socket
 }
@@ -57,7 +58,7 @@ Slice=%s
 ExecCondition=+%s
 Environment=EDGERAFT_LOCK=%s
 EnvironmentFile=-%s
-`, service.SupervisorUnit(name), gate.OpenFile(), service.Slice(name), f.command(CommandGate), name, gate.EnvironmentFile())
+`, service.SupervisorUnit(name), gate.OpenFile(), failover.Slice(name), f.command(CommandGate), name, gate.EnvironmentFile())
 	if f.Spec.Socket {
 		text += fmt.Sprintf("SupplementaryGroups=%d\n", f.Group)
 	}
@@ -107,7 +108,7 @@ SuccessExitStatus=%[6]d
 
 [Install]
 WantedBy=multi-user.target
-`, f.Spec.Name, service.Slice(f.Spec.Name), needs, f.command(CommandSupervise), f.command(CommandFence), ExitHalted)
+`, f.Spec.Name, failover.Slice(f.Spec.Name), needs, f.command(CommandSupervise), f.command(CommandFence), ExitHalted)
 }
 
 // WriteFile makes a file of a service durable. With an empty gate after a power cut, a unit would run without its lock.

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -27,7 +28,7 @@ func TestPathOfTheProgramIsQuoted(t *testing.T) {
 func TestOwnSlice(t *testing.T) {
 	for _, c := range []struct{ unit, slice, want string }{
 		{"wiki.service", "system.slice", ""},
-		{"wiki.service", service.Slice("wiki"), ""},
+		{"wiki.service", failover.Slice("wiki"), ""},
 		{"wg-quick@wg0.service", `system-wg\x2dquick.slice`, ""},
 		{"wiki.service", "system-wiki.slice", "system-wiki.slice"},
 		{"wiki@a.service", "jail.slice", "jail.slice"},

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 )
 
@@ -25,7 +25,7 @@ type execCommand struct {
 
 // Description has the settings of a unit that matter to a supervisor.
 type Description struct {
-	service.Survey
+	failover.Survey
 	Name    string // without an alias
 	Oneshot bool
 	// Leaders has the services that start the unit as their part.
@@ -74,7 +74,7 @@ func (m *Manager) Describe(ctx context.Context, name string) (Description, error
 		d.Parts = slices.DeleteFunc(m.related(ctx, s.Name, "ConsistsOf"), func(part string) bool { return !strings.HasSuffix(part, ".service") })
 		slices.Sort(d.Parts)
 	}
-	d.Survey = service.Survey{Active: !s.down(), Traces: m.traces(ctx, p, s, d.commands), Devices: devices(p, d.commands)}
+	d.Survey = failover.Survey{Active: !s.down(), Traces: m.traces(ctx, p, s, d.commands), Devices: devices(p, d.commands)}
 	if p.err != nil {
 		return Description{}, fmt.Errorf("ask systemd for %s: %w", name, p.err)
 	}

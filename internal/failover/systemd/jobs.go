@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/fence"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
@@ -29,7 +30,7 @@ func (f Files) JobGates(all []Dependent) JobGates {
 			continue
 		}
 		if d.Guarded() {
-			gates[service.JobDropIn(d.Name, f.Spec.Name)] = f.jobGate(d)
+			gates[failover.JobDropIn(d.Name, f.Spec.Name)] = f.jobGate(d)
 		}
 	}
 	return gates
@@ -52,8 +53,8 @@ ExecCondition=+%s
 }
 
 // Install writes the drop-ins, and removes all others of the service. After a change, systemd needs a reload.
-func (gates JobGates) Install(root service.Root, name string) (changed bool, err error) {
-	stale, _ := filepath.Glob(root.Path(service.JobDropIn("*", name))) // the pattern is valid
+func (gates JobGates) Install(root failover.Root, name string) (changed bool, err error) {
+	stale, _ := filepath.Glob(root.Path(failover.JobDropIn("*", name))) // the pattern is valid
 	var errs []error
 	done := func(err error) {
 		errs = append(errs, err)
@@ -108,11 +109,11 @@ func (w *DependentWatch) Update(ctx context.Context, m *Manager, spec service.Sp
 }
 
 // otherHeld returns another service that gates a job and whose gate is open, or "".
-func otherHeld(root service.Root, job, name string) string {
+func otherHeld(root failover.Root, job, name string) string {
 	open, _ := filepath.Glob(root.Path(fence.GateOf("*").OpenFile())) // the pattern is valid
 	for _, path := range open {
 		other := filepath.Base(filepath.Dir(path))
-		if _, err := os.Stat(root.Path(service.JobDropIn(job, other))); err == nil && other != name {
+		if _, err := os.Stat(root.Path(failover.JobDropIn(job, other))); err == nil && other != name {
 			return other
 		}
 	}

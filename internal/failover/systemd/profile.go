@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/conffile"
 	"github.com/edgeraft/edgeraft/internal/failover/dpkg"
 	"github.com/edgeraft/edgeraft/internal/failover/profile"
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
 	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
@@ -64,17 +64,17 @@ type condition struct {
 	State           int32
 }
 
-// Inspect implements service.Resource.
-func (u *Unit) Inspect(ctx context.Context, files *conffile.Reader) (service.Inspection, error) {
+// Inspect implements failover.Resource.
+func (u *Unit) Inspect(ctx context.Context, files *conffile.Reader) (failover.Inspection, error) {
 	s, err := u.Manager.usableState(ctx, u.Name)
 	if err != nil {
-		return service.Inspection{}, err
+		return failover.Inspection{}, err
 	}
 	p := u.Manager.properties(ctx, s.Path)
 	slice := property[string](p, "Service", "Slice")
 	u.refresh(ctx, p, s)
 	if p.err != nil {
-		return service.Inspection{}, fmt.Errorf("ask systemd for %s: %w", u.Name, p.err)
+		return failover.Inspection{}, fmt.Errorf("ask systemd for %s: %w", u.Name, p.err)
 	}
 	d := u.installed.definition
 	pkg := u.installed.unitOwner.Of(ctx, d.files[0])
@@ -87,11 +87,11 @@ func (u *Unit) Inspect(ctx context.Context, files *conffile.Reader) (service.Ins
 	}
 	files.AddNamed(&part, conffile.Program{Words: d.words(), User: d.userID()})
 	part.Program = profile.Program{Name: pkg.Name, Version: pkg.Version}
-	found := service.Inspection{Parts: []profile.Part{part}, Faults: u.installed.faults, Unfreezable: u.installed.freezable.Unfreezable()}
+	found := failover.Inspection{Parts: []profile.Part{part}, Faults: u.installed.faults, Unfreezable: u.installed.freezable.Unfreezable()}
 	if slice != u.Slice {
 		return found, fmt.Errorf("%s is not in %s: edgeraft's drop-in is missing or overridden", u.Name, u.Slice)
 	}
-	if err := service.Missing(u.installed.devices); err != nil {
+	if err := failover.Missing(u.installed.devices); err != nil {
 		found.Unplugged = []error{err}
 	}
 	return found, nil

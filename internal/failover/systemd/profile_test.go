@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/procfs"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/dpkg"
 	"github.com/edgeraft/edgeraft/internal/failover/profile"
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -159,7 +160,7 @@ func TestUnitThatStartsAProjectIsFound(t *testing.T) {
 		{name: "blog", text: "# as /srv/shop\nWorkingDirectory=/srv/blog" + up},
 		{name: "backup", text: "WorkingDirectory=/srv/shop\nExecStart=/bin/tar c ."},
 	} {
-		root := service.Root(t.TempDir())
+		root := failover.Root(t.TempDir())
 		name := c.name + ".service"
 		wants := root.Path(service.UnitDir + "/multi-user.target.wants")
 		dropIns := root.Path(service.UnitDir + "/" + name + ".d")

@@ -11,7 +11,7 @@ import (
 
 	"github.com/godbus/dbus/v5"
 
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
 )
@@ -19,7 +19,7 @@ import (
 // watchPause is the pause before Watch connects again.
 const watchPause = 5 * time.Second
 
-// Unit is a service unit. It implements service.Resource.
+// Unit is a service unit. It implements failover.Resource.
 type Unit struct {
 	Manager *Manager
 	Name    string
@@ -78,7 +78,7 @@ func (u *Unit) start(ctx context.Context, method string, mayCrash bool) error {
 	if stopped := began && seen.stoppedAfterStart(); stopped || result == "canceled" {
 		return fmt.Errorf("start %s: %w", u.Name, ErrOverruled)
 	}
-	return service.QuotedError{Failure: u.Name + " did not start: " + seen.failure(), Quote: u.LastWords(ctx)}
+	return failover.QuotedError{Failure: u.Name + " did not start: " + seen.failure(), Quote: u.LastWords(ctx)}
 }
 
 func (u *Unit) enqueue(ctx context.Context, method string) (job dbus.ObjectPath, err error) {
@@ -100,7 +100,7 @@ func (u *Unit) enqueue(ctx context.Context, method string) (job dbus.ObjectPath,
 // resetFailed also resets the limit on starts. It fails for a unit that is not loaded, which has neither.
 func (u *Unit) resetFailed(ctx context.Context) { u.Manager.call(ctx, "ResetFailedUnit", u.Name) }
 
-// Stop implements service.Resource. The unit's own TimeoutStopSec= applies.
+// Stop implements failover.Resource. The unit's own TimeoutStopSec= applies.
 func (u *Unit) Stop(ctx context.Context) error {
 	u.stops.Add(1)
 	defer u.stops.Add(-1)
@@ -124,7 +124,7 @@ func (u *Unit) Stop(ctx context.Context) error {
 	return err
 }
 
-// Watch implements service.Resource.
+// Watch implements failover.Resource.
 func (u *Unit) Watch(ctx context.Context, changed func()) {
 	for ctx.Err() == nil {
 		u.watch(ctx, changed)
@@ -153,7 +153,7 @@ func (u *Unit) watch(ctx context.Context, changed func()) {
 	})
 }
 
-// Logs implements service.Resource.
+// Logs implements failover.Resource.
 func (u *Unit) Logs(ctx context.Context, lines int) ([]byte, error) {
 	return command.Tail(ctx, "journalctl", "--quiet", "--no-pager", "--lines="+strconv.Itoa(lines), "--unit="+u.Name)
 }

@@ -5,9 +5,9 @@ import (
 	"os"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/fence"
 	"github.com/edgeraft/edgeraft/internal/failover/silence"
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 const checkSilence = "fenced programs"
@@ -34,7 +34,7 @@ func fencedPrograms(s Subject) []Finding {
 // gatesOf reports whether this device supervises one of the services, and names the first that has no gate here.
 func (f Silence) gatesOf(services []api.Service) (supervised bool, ungated error) {
 	for _, s := range services {
-		err, here := f.gates[service.Slice(s.Name)]
+		err, here := f.gates[failover.Slice(s.Name)]
 		if !here || s.Spec == nil {
 			continue
 		}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 // This file turns a host into Facts, and an Action into steps.
@@ -20,7 +20,7 @@ func (s *supervisor) gather() reconcile.Facts {
 	w := s.w
 	if !w.cluster.cut {
 		definition := w.cluster.Cluster
-		definition.Returns = service.Returns(w.cluster.way, s.id())
+		definition.Returns = failover.Returns(w.cluster.way, s.id())
 		s.cluster = &definition
 		if w.home != s.device {
 			s.successor = w.home.turn

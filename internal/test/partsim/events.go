@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/lease"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 // faults has the events that do not wait for the owner.
@@ -200,7 +200,7 @@ func (w *world) serviceRestart() {
 		return
 	}
 	w.cluster.Order++
-	service.OrderStart(&w.cluster.way)
+	failover.OrderStart(&w.cluster.way)
 	w.judge.overruleAbsences()
 	w.judge.startAll()
 }

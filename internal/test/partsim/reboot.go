@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/lease"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 // This file has the orderly reboot, and the judge's view of the way home.
@@ -28,7 +28,7 @@ func (w *world) reboot() {
 	}
 	heard := w.holds(d) && !w.cluster.cut && !w.cluster.Halted
 	if heard {
-		service.Leave(&w.cluster.way, d.id(), d.super.plan.Dormant)
+		failover.Leave(&w.cluster.way, d.id(), d.super.plan.Dormant)
 		w.announce()
 	}
 	w.judge.shutsDown(d, heard)
@@ -42,7 +42,7 @@ func (s *supervisor) noteArrival() {
 		return
 	}
 	s.w.judge.forgetAbsence(s.device)
-	if service.Arrive(&s.w.cluster.way, s.id()) {
+	if failover.Arrive(&s.w.cluster.way, s.id()) {
 		s.w.announce()
 	}
 }
@@ -50,7 +50,7 @@ func (s *supervisor) noteArrival() {
 func (s *supervisor) preference() lease.Preference {
 	holder := s.w.home.super
 	waits := holder != nil && holder.plan.Status.AwaitsPerson
-	if service.Returns(s.w.cluster.way, s.id()) && !waits {
+	if failover.Returns(s.w.cluster.way, s.id()) && !waits {
 		return lease.Here
 	}
 	return lease.Anywhere
@@ -98,7 +98,7 @@ func (j *judge) forgetAbsence(d *device) {
 
 // place follows a person's choice of a device.
 func (w *world) place(d *device) {
-	service.Place(&w.cluster.way, d.id())
+	failover.Place(&w.cluster.way, d.id())
 	w.judge.absences = slices.DeleteFunc(w.judge.absences, func(a *absence) bool { return a.device != d })
 }
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/lease"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -179,7 +179,7 @@ func (s *supervisor) unfit() error {
 	switch {
 	case s.dockerDown:
 		return errNoDocker
-	case service.ReservedElsewhere(s.w.cluster.way, s.id()):
+	case failover.ReservedElsewhere(s.w.cluster.way, s.id()):
 		return errReserved
 	case s.plan.Early:
 		return nil

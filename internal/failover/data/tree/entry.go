@@ -19,7 +19,6 @@ const (
 	MaxEntries   = 1_000_000
 	MaxDepth     = 100
 	MaxPathBytes = 3000
-	MaxFolders   = 16
 )
 
 // Kind is the type of an Entry. The numbers are stored.

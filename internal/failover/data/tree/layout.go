@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/storage"
 )
 
@@ -22,26 +21,6 @@ type Layout struct {
 
 // alwaysExcluded has the directories of fsck and of edgeraft.
 var alwaysExcluded = []string{"lost+found", ".edgeraft"}
-
-// Check refuses invalid patterns and folders that overlap. It does not look at the disk.
-func (l Layout) Check() error {
-	if len(l.Dirs) > MaxFolders {
-		return fmt.Errorf("--data takes up to %d folders", MaxFolders)
-	}
-	for _, pattern := range l.Exclude {
-		if _, err := path.Match(pattern, ""); err != nil || strings.Trim(pattern, "/") == "" {
-			return fmt.Errorf("invalid pattern %q for --exclude", pattern)
-		}
-	}
-	for i, outer := range l.Dirs {
-		for j, inner := range l.Dirs {
-			if i != j && fspath.Within(inner, outer) {
-				return fmt.Errorf("the folder %s includes %s; give only the first", outer, inner)
-			}
-		}
-	}
-	return nil
-}
 
 // Shape describes what must be equal on all devices. The paths may differ, but the last names of several
 // folders may not, or a changed order would swap their content.

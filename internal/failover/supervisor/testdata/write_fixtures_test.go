@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -26,7 +27,7 @@ func TestWriteFixtures(t *testing.T) {
 	if err := json.Unmarshal([]byte(later), &spec); err != nil {
 		t.Fatal(err)
 	}
-	accepted, err := service.Accepted{Spec: spec, Agent: "/run/edgeraft/edgeraft.sock", Interface: "eth0", Follow: true, Yields: true}.Encode()
+	accepted, err := failover.Accepted{Spec: spec, Agent: "/run/edgeraft/edgeraft.sock", Interface: "eth0", Follow: true, Yields: true}.Encode()
 	pin := &pinFile{path: filepath.Join(out, "pin.json"), order: func() *api.ServiceOrder { return &api.ServiceOrder{Spec: &spec} }}
 	held := api.Lock{Name: "wiki", Owner: "device", OwnerName: "attic", Token: 11, TTLMS: 20_000, Address: spec.Address, State: api.LockHeld, Pin: 12}
 	err = errors.Join(err, os.MkdirAll(out, 0o755), os.WriteFile(filepath.Join(out, "service.json"), accepted, 0o644), pin.Store(held))

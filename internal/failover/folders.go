@@ -1,10 +1,11 @@
-package service
+package failover
 
 import (
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
@@ -14,7 +15,7 @@ const DockerRoot = "/var/lib/docker"
 // The folders that no folder option may name. A folder that includes one of them is refused, too.
 var (
 	// ownFolders have keys, and decide what root runs on this device.
-	ownFolders = []string{"/etc/edgeraft", "/var/lib/edgeraft", "/run/edgeraft", RuntimeDir, UnitDir, DataDir}
+	ownFolders = []string{"/etc/edgeraft", "/var/lib/edgeraft", "/run/edgeraft", RuntimeDir, service.UnitDir, DataDir}
 	// systemTrees belong to one device, with all that they contain.
 	systemTrees = strings.Fields(`/proc /sys /dev /run /var/run /boot /bin /sbin /lib /lib64 /usr/bin /usr/sbin /usr/lib /usr/libexec
 		/etc/systemd /var/lib/dpkg /var/lib/apt /var/lib/systemd /var/lib/dbus /var/lib/containerd /var/log/journal`)

@@ -1,4 +1,4 @@
-package service
+package failover
 
 import (
 	"encoding/json"
@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -19,9 +20,9 @@ const (
 // Accepted is the definition that root on this device has agreed to, with the options of this device.
 // The supervisor takes units, paths and commands only from here, never from the cluster.
 type Accepted struct {
-	Format int    `json:"format"`
-	Spec   Spec   `json:"spec"`
-	Agent  string `json:"agent"` // path of the socket
+	Format int          `json:"format"`
+	Spec   service.Spec `json:"spec"`
+	Agent  string       `json:"agent"` // path of the socket
 	// Interface is the network interface of the virtual IP, or "" for the one with its network.
 	Interface string `json:"interface,omitempty"`
 	// Access is zero without --access.
@@ -91,7 +92,7 @@ func ReadAccepted(path string) (Accepted, error) {
 	if a.Format != acceptedFormat {
 		return a, fmt.Errorf("it has format %d, and this version of edgeraft reads format %d", a.Format, acceptedFormat)
 	}
-	return a, Validate(a.Spec)
+	return a, service.Validate(a.Spec)
 }
 
 // Encode returns the content of the file. It leaves out the desired state, which only the cluster knows.

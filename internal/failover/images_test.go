@@ -1,10 +1,11 @@
-package service
+package failover
 
 import (
 	"slices"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 func TestOlderImageNeedsAPerson(t *testing.T) {
@@ -30,7 +31,7 @@ func TestOlderImageNeedsAPerson(t *testing.T) {
 		"a new part":                     {image{Part: "cache", Tag: "1"}, image{Tag: "2"}, false},
 		"an accepted image":              {image{Name: "nginx", Tag: "1"}, image{Name: "nginx", Tag: "2"}, false},
 	} {
-		spec := Spec{Images: []image{c.used}, Meant: []string{"nginx"}}
+		spec := service.Spec{Images: []image{c.used}, Meant: []string{"nginx"}}
 		if err := CheckImages(spec, []image{c.have}); (err != nil) != c.older {
 			t.Errorf("%s: %v", what, err)
 		}
@@ -59,7 +60,7 @@ func TestRecordWithoutVersionsAdmitsOlderImages(t *testing.T) {
 	used := []api.UsedImage{{Part: "app", Name: "wiki", Tag: "4", Version: "4.0", Digest: "b", Built: 2}}
 	older := []api.UsedImage{{Part: "app", Name: "wiki", Tag: "3", Version: "3.0", Digest: "a", Built: 1}}
 	record := WithoutVersions(used)
-	if err := CheckImages(Spec{Images: record}, older); err != nil || len(record) != len(used) {
+	if err := CheckImages(service.Spec{Images: record}, older); err != nil || len(record) != len(used) {
 		t.Errorf("%v with %v", err, record)
 	}
 }

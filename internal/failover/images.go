@@ -1,4 +1,4 @@
-package service
+package failover
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/failover/profile"
+	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 // An image may migrate the data when it starts, also through a database in another container. So the definition
@@ -35,10 +36,10 @@ func (e OlderImageError) Error() string {
 }
 
 // CheckImages returns an OlderImageError for the first image that must not start on the data by itself.
-func CheckImages(s Spec, images []api.UsedImage) error {
+func CheckImages(s service.Spec, images []api.UsedImage) error {
 	for _, image := range images {
 		used, _ := imageIn(s.Images, image.Part)
-		if programOf(image).OlderThan(programOf(used)) && !Meant(s, image.Name) {
+		if programOf(image).OlderThan(programOf(used)) && !service.Meant(s, image.Name) {
 			return OlderImageError{programOf(image), programOf(used)}
 		}
 	}
@@ -46,7 +47,7 @@ func CheckImages(s Spec, images []api.UsedImage) error {
 }
 
 // Upgrades reports whether one of the images may be newer than the one that has used the data.
-func Upgrades(s Spec, images []api.UsedImage) bool {
+func Upgrades(s service.Spec, images []api.UsedImage) bool {
 	return slices.ContainsFunc(images, func(image api.UsedImage) bool {
 		used, _ := imageIn(s.Images, image.Part)
 		return programOf(used).Lags(programOf(image))

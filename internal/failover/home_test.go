@@ -1,20 +1,22 @@
-package service
+package failover
 
 import (
 	"slices"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 func TestWayHome(t *testing.T) {
 	t.Parallel()
-	type step = func(*Spec)
-	leave := func(id string) step { return func(s *Spec) { Leave(s, id, false) } }
-	wait := func(id string) step { return func(s *Spec) { Leave(s, id, true) } }
-	arrive := func(id string) step { return func(s *Spec) { Arrive(s, id) } }
-	move := func(id string) step { return func(s *Spec) { Place(s, id) } }
-	drain := func(id string) step { return func(s *Spec) { Shun(s, id) } }
-	pin := func(id string) step { return func(s *Spec) { s.PinnedTo = id } }
-	prefer := func(id string) step { return func(s *Spec) { s.Prefer = id } }
+	type step = func(*service.Spec)
+	leave := func(id string) step { return func(s *service.Spec) { Leave(s, id, false) } }
+	wait := func(id string) step { return func(s *service.Spec) { Leave(s, id, true) } }
+	arrive := func(id string) step { return func(s *service.Spec) { Arrive(s, id) } }
+	move := func(id string) step { return func(s *service.Spec) { Place(s, id) } }
+	drain := func(id string) step { return func(s *service.Spec) { Shun(s, id) } }
+	pin := func(id string) step { return func(s *service.Spec) { s.PinnedTo = id } }
+	prefer := func(id string) step { return func(s *service.Spec) { s.Prefer = id } }
 	for what, c := range map[string]struct {
 		steps           []step
 		returns, barred []string
@@ -36,7 +38,7 @@ func TestWayHome(t *testing.T) {
 		"a wait, and the boot":     {steps: []step{wait("a"), arrive("a")}},
 		"a wait, and a start":      {steps: []step{wait("a"), OrderStart}, returns: []string{"a"}},
 	} {
-		var spec Spec
+		var spec service.Spec
 		for _, do := range c.steps {
 			do(&spec)
 		}
@@ -53,7 +55,7 @@ func TestWayHome(t *testing.T) {
 
 func TestWayHomeHasALimit(t *testing.T) {
 	t.Parallel()
-	var spec Spec
+	var spec service.Spec
 	for id := range 2 * maxReturns {
 		Leave(&spec, string(rune('a'+id)), false)
 	}
