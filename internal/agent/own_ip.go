@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/discovery"
-	"github.com/edgeraft/edgeraft/internal/failover/vip"
+	"github.com/edgeraft/edgeraft/internal/sys/ifaddr"
 )
 
 // ownIPFor is how long the result of a look at the interfaces is used, because an idle agent collects its status all the time.
@@ -52,5 +52,5 @@ func (a *agent) listensAt() []netip.Addr {
 
 // ownAddresses leaves out virtual IPs, which lead to another device after a failover, or nowhere.
 func ownAddresses(interfaces []string) []netip.Addr {
-	return slices.DeleteFunc(discovery.Addresses(interfaces), vip.IsVirtual)
+	return slices.DeleteFunc(discovery.Addresses(interfaces), ifaddr.IsVirtual)
 }

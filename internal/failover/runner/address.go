@@ -11,6 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/failover/lease"
 	"github.com/edgeraft/edgeraft/internal/failover/vip"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/ifaddr"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -177,7 +178,7 @@ func (d *driver) adoptAddress() {
 	if _, err := d.Address.Locate(); err != nil {
 		d.Address.Park()
 	}
-	d.address.held = vip.IsVirtual(d.Address.IP())
+	d.address.held = ifaddr.IsVirtual(d.Address.IP())
 	d.address.lacking = !d.address.held
 	d.tellParking()
 }

@@ -14,6 +14,8 @@ import (
 	"net/netip"
 	"strings"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/sys/ifaddr"
 )
 
 // Address is an IP address with its network and its interface on this device. Its methods need the
@@ -118,15 +120,15 @@ func (a *Address) Hold(d time.Duration) error {
 
 // Drop removes the address from each interface that has it as a virtual IP.
 func (a *Address) Drop() error {
-	all, err := assignments()
+	all, err := ifaddr.List()
 	if err != nil {
 		return fmt.Errorf("remove the address %s: %w", a.IP(), err)
 	}
 	for _, x := range all {
-		if !x.virtual || x.prefix.Addr() != a.IP() {
+		if !x.Virtual || x.Prefix.Addr() != a.IP() {
 			continue
 		}
-		if err := change(deleteAddress, x.prefix, x.link, 0); err != nil && !isAbsent(err) {
+		if err := change(deleteAddress, x.Prefix, x.Link, 0); err != nil && !isAbsent(err) {
 			return fmt.Errorf("remove the address %s: %w", a.IP(), err)
 		}
 	}

@@ -8,17 +8,19 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/edgeraft/edgeraft/internal/sys/ifaddr"
 )
 
 // Locate chooses the interface anew, and reports whether it has changed. Interfaces come and go: a USB
 // adapter returns with another index, and Wi-Fi takes over from a pulled cable. After an error the last
 // choice stands.
 func (a *Address) Locate() (changed bool, err error) {
-	all, err := assignments()
+	all, err := ifaddr.List()
 	if err != nil {
 		return false, err
 	}
-	if slices.ContainsFunc(all, func(x assignment) bool { return !x.virtual && x.prefix.Addr() == a.IP() }) {
+	if slices.ContainsFunc(all, func(x ifaddr.Assignment) bool { return !x.Virtual && x.Prefix.Addr() == a.IP() }) {
 		return false, fmt.Errorf("%w %s: it is this device's own address; choose a free one outside of the router's DHCP range", ErrInvalid, a.IP())
 	}
 	links, err := a.candidates()
@@ -73,16 +75,16 @@ func (a *Address) Follow() (changed bool, err error) {
 }
 
 // noteNeighbours looks at the other addresses of the interface, which the kernel lists in its order.
-func (a *Address) noteNeighbours(all []assignment) {
+func (a *Address) noteNeighbours(all []ifaddr.Assignment) {
 	a.unrouted = true
 	a.ahead = false
 	passed := false
 	for _, x := range all {
 		switch {
-		case x.link != a.link.Index:
-		case x.virtual:
-			passed = passed || x.prefix.Addr() == a.IP()
-		case x.prefix.Contains(a.IP()):
+		case x.Link != a.link.Index:
+		case x.Virtual:
+			passed = passed || x.Prefix.Addr() == a.IP()
+		case x.Prefix.Contains(a.IP()):
 			a.unrouted = false
 			a.ahead = a.ahead || (passed && a.IP().Is4())
 		}
@@ -104,15 +106,15 @@ func (e ElsewhereError) Error() string {
 }
 
 // elsewhere leaves out the networks of Docker.
-func (a *Address) elsewhere(links []net.Interface, all []assignment) ElsewhereError {
+func (a *Address) elsewhere(links []net.Interface, all []ifaddr.Assignment) ElsewhereError {
 	e := ElsewhereError{Wanted: a.prefix.Masked()}
 	for _, x := range all {
-		ip := x.prefix.Addr()
+		ip := x.Prefix.Addr()
 		isLink := func(l net.Interface) bool {
-			return l.Index == x.link && !strings.HasPrefix(l.Name, "docker") && !strings.HasPrefix(l.Name, "br-")
+			return l.Index == x.Link && !strings.HasPrefix(l.Name, "docker") && !strings.HasPrefix(l.Name, "br-")
 		}
-		if !x.virtual && ip.IsGlobalUnicast() && ip.Is4() == a.IP().Is4() && slices.ContainsFunc(links, isLink) {
-			e.Present = x.prefix.Masked()
+		if !x.Virtual && ip.IsGlobalUnicast() && ip.Is4() == a.IP().Is4() && slices.ContainsFunc(links, isLink) {
+			e.Present = x.Prefix.Masked()
 			break
 		}
 	}
@@ -141,13 +143,13 @@ const (
 
 // rank returns the merits of an interface, or 0 if it does not lead to the network. One without carrier
 // still counts, so that a switch that restarts stops no service.
-func (a *Address) rank(link net.Interface, all []assignment) (merits int) {
+func (a *Address) rank(link net.Interface, all []ifaddr.Assignment) (merits int) {
 	for _, x := range all {
 		switch {
-		case x.link != link.Index:
-		case x.prefix.Addr() == a.IP():
+		case x.Link != link.Index:
+		case x.Prefix.Addr() == a.IP():
 			merits |= hasAddress
-		case !x.virtual && (a.prefix.Contains(x.prefix.Addr()) || x.prefix.Contains(a.IP())):
+		case !x.Virtual && (a.prefix.Contains(x.Prefix.Addr()) || x.Prefix.Contains(a.IP())):
 			merits |= inNetwork
 		}
 	}
@@ -162,7 +164,7 @@ func (a *Address) rank(link net.Interface, all []assignment) (merits int) {
 
 // adoptNetwork gives the address the smallest network of this device that contains it.
 func (a *Address) adoptNetwork() error {
-	all, err := assignments()
+	all, err := ifaddr.List()
 	if err != nil {
 		return err
 	}
@@ -172,8 +174,8 @@ func (a *Address) adoptNetwork() error {
 	}
 	bits := 0
 	for _, x := range all {
-		if !x.virtual && x.prefix.Contains(a.IP()) && slices.ContainsFunc(links, func(l net.Interface) bool { return l.Index == x.link }) {
-			bits = max(bits, x.prefix.Bits())
+		if !x.Virtual && x.Prefix.Contains(a.IP()) && slices.ContainsFunc(links, func(l net.Interface) bool { return l.Index == x.Link }) {
+			bits = max(bits, x.Prefix.Bits())
 		}
 	}
 	if bits == 0 {

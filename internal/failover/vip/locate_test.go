@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/sys/ifaddr"
 )
 
 func mustFind(t *testing.T, text, want string) *Address {
@@ -42,7 +44,7 @@ func TestOwnAddressesAndLeftovers(t *testing.T) {
 	} {
 		run(t, "ip addr add "+form+" dev eth0")
 		ip, _, _ := strings.Cut(form, "/")
-		if IsVirtual(netip.MustParseAddr(ip)) == own {
+		if ifaddr.IsVirtual(netip.MustParseAddr(ip)) == own {
 			t.Errorf("%s is virtual: %t", form, own)
 		}
 		if _, err := Find(ip); errors.Is(err, ErrInvalid) != own {
@@ -57,7 +59,7 @@ func TestOwnAddressesAndLeftovers(t *testing.T) {
 func TestHeldAddressIsFoundAndIsNoSource(t *testing.T) {
 	network(t)
 	for text, want := range map[string]string{"10.9.0.5": "10.9.0.5/24%eth0", " fd09::5%eth0\r": "fd09::5/64%eth0"} {
-		if err := mustFind(t, text, want).Hold(MaxLifetime); err != nil {
+		if err := mustFind(t, text, want).Hold(ifaddr.MaxLifetime); err != nil {
 			t.Fatal(err)
 		}
 		mustFind(t, text, want)

@@ -1,4 +1,5 @@
-package vip
+// Package ifaddr lists the addresses of this device, and tells a virtual IP from the others.
+package ifaddr
 
 import (
 	"cmp"
@@ -12,24 +13,24 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// MaxLifetime is the longest time for Hold: the longest TTL of a lock.
+// MaxLifetime is the longest lifetime of a virtual IP: the longest TTL of a lock.
 const MaxLifetime = 15 * time.Minute
 
-// assignment is an address that an interface of this device has.
-type assignment struct {
-	prefix  netip.Prefix
-	link    int  // index of the interface
-	virtual bool // Hold has added it, in any process
+// Assignment is an address that an interface of this device has.
+type Assignment struct {
+	Prefix  netip.Prefix
+	Link    int  // index of the interface
+	Virtual bool // package vip has added it, in any process
 }
 
 // IsVirtual reports whether this device has an address as a virtual IP. It is false after an error.
 func IsVirtual(ip netip.Addr) bool {
-	all, _ := assignments()
-	return slices.ContainsFunc(all, func(a assignment) bool { return a.virtual && a.prefix.Addr() == ip })
+	all, _ := List()
+	return slices.ContainsFunc(all, func(a Assignment) bool { return a.Virtual && a.Prefix.Addr() == ip })
 }
 
-// assignments lists the addresses of this device. Package net would leave out their flags and lifetimes.
-func assignments() ([]assignment, error) {
+// List returns the addresses of this device. Package net would leave out their flags and lifetimes.
+func List() ([]Assignment, error) {
 	dump, err := syscall.NetlinkRIB(unix.RTM_GETADDR, unix.AF_UNSPEC)
 	if err != nil {
 		return nil, fmt.Errorf("list the addresses of this device: %w", err)
@@ -38,7 +39,7 @@ func assignments() ([]assignment, error) {
 	if err != nil {
 		return nil, fmt.Errorf("parse the addresses of this device: %w", err)
 	}
-	var all []assignment
+	var all []Assignment
 	for _, m := range messages {
 		if m.Header.Type != unix.RTM_NEWADDR || len(m.Data) < unix.SizeofIfAddrmsg {
 			continue
@@ -57,7 +58,7 @@ func assignments() ([]assignment, error) {
 // Older kernels cannot store who has added an address, so a virtual IP is known by its form: a short
 // lifetime and nothing else. DHCP clients also set a lifetime, but with a broadcast address or a route
 // of their own, and IPv6 autoconfiguration does not skip duplicate address detection.
-func parseAssignment(header []byte, attributes []syscall.NetlinkRouteAttr) assignment {
+func parseAssignment(header []byte, attributes []syscall.NetlinkRouteAttr) Assignment {
 	var local, address netip.Addr
 	var flags uint32
 	var shortLived, broadcast bool
@@ -77,9 +78,9 @@ func parseAssignment(header []byte, attributes []syscall.NetlinkRouteAttr) assig
 	}
 	ip := cmp.Or(local, address)
 	managed := broadcast || flags&unix.IFA_F_NOPREFIXROUTE != 0 || (ip.Is6() && flags&unix.IFA_F_NODAD == 0)
-	return assignment{
-		prefix:  netip.PrefixFrom(ip, int(header[1])),
-		link:    int(binary.NativeEndian.Uint32(header[4:])),
-		virtual: shortLived && !managed,
+	return Assignment{
+		Prefix:  netip.PrefixFrom(ip, int(header[1])),
+		Link:    int(binary.NativeEndian.Uint32(header[4:])),
+		Virtual: shortLived && !managed,
 	}
 }
