@@ -50,6 +50,10 @@ func TestRulesComplain(t *testing.T) {
 		{"imports", "raft/a.go", `package raft; import "slices"`, ""},
 		{"imports", "raft/a_test.go", `package raft; import "time"`, ""},
 
+		{"the agent does without failover", "internal/agent/a.go", `package agent; import "` + module + `/internal/failover/vip"`, "may not import"},
+		{"the agent does without failover", "internal/monitor/health/a.go", `package health; import "` + module + `/internal/failover"`, "may not import"},
+		{"the agent does without failover", "internal/monitor/doctor/a.go", `package doctor; import "` + module + `/internal/failover"`, ""},
+
 		{"one reader of TOML", "app/a.go", `package app; import "github.com/BurntSushi/toml"`, "import internal/sys/toml"},
 		{"one reader of TOML", "app/a.go", `package app; import "` + module + `/internal/sys/toml"`, ""},
 
@@ -60,8 +64,13 @@ func TestRulesComplain(t *testing.T) {
 		{"core is pure", "raft/a_test.go", "package raft\nvar f = 0.5", ""},
 		{"core is pure", "raft/server/a.go", "package server\nfunc f() { go f() }", ""},
 
-		{"origin is pure", originDir + "/a.go", "package origin\nvar t = time.Now()", "may not call time.Now"},
-		{"origin is pure", originDir + "/a.go", "package origin\nvar f, _ = tree.Open(l)", "may not call tree.Open"},
+		{"reconcile is pure", reconcileDir + "/a.go", `package reconcile; import "time"; var d = time.Since(t)`, "may not call time.Since"},
+		{"reconcile is pure", reconcileDir + "/a.go", `package reconcile; import "time"; var d = time.Duration(n).Seconds()`, ""},
+		{"reconcile is pure", reconcileDir + "/a.go", `package reconcile; import "math/rand/v2"; var n = rand.Int()`, "may not call rand.Int"},
+		{"reconcile is pure", reconcileDir + "/a.go", `package reconcile; import f "` + module + `/internal/failover"; var a, _ = f.LoadAccepted(n)`, "may not call f.Load"},
+		{"reconcile is pure", reconcileDir + "/a.go", "package reconcile\nfunc f() { go f() }", "a goroutine"},
+		{"origin is pure", originDir + "/a.go", `package origin; import "time"; var t = time.Now()`, "may not call time.Now"},
+		{"origin is pure", originDir + "/a.go", `package origin; import "` + module + `/internal/failover/data/tree"; var f, _ = tree.Open(l)`, "may not call tree.Open"},
 		{"origin owns the state", storeDir + "/a.go", "package store\nfunc f() { s.state.Folders[0].Inode = 1 }", "add a transition"},
 		{"origin owns the state", storeDir + "/a.go", "package store\nvar d = &s.state.Edit", "add a transition"},
 		{"origin owns the state", storeDir + "/a.go", "package store\nfunc f() { state.Reason = s.state.Reason }", ""},

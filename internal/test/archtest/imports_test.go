@@ -17,15 +17,24 @@ var layers = [][]part{
 		{"app"}, {"raft/server"}, {"boltlog"}, {"comms"}, {"udpcomms"}, {"mqttcomms"}, {"discovery"},
 		{"internal/absence"}, {"internal/peercall"}, {"internal/trust"},
 	},
-	{{"internal/reason", "internal/compat/wording"}},
-	{{"internal/grants"}, {"internal/compat/firstrelease"}},
-	{{"internal/service", "internal/failover"}},
+	{{"internal/reason", "internal/compat/wording", "internal/service/filestatus"}},
+	{{"internal/failover/data", "internal/failover/compat/undochain"}, {"internal/grants"}, {"internal/compat/firstrelease"}},
+	{{"internal/service"}},
+	{{failoverDir}},
 	{{"internal/monitor", "internal/bridge", "internal/config"}},
 	{{"internal/agent"}},
 	{{"agent"}},
 	{{"cmd"}, {"examples"}},
-	{{"integration", "bench", "internal/test", "raft/rafttest", "examples/embed/raftonly"}},
+	{testEquipment},
 }
+
+const failoverDir = "internal/failover"
+
+// failoverClients may import failover. They run in the command, and the agent imports none of them.
+var failoverClients = []string{failoverDir, "cmd/edgeraft", "internal/monitor/doctor", "internal/monitor/diagnosis"}
+
+// testEquipment is the top layer, which is not shipped.
+var testEquipment = part{"integration", "bench", "internal/test", "raft/rafttest", "examples/embed/raftonly"}
 
 // purePackages get time, randomness and I/O from their callers, so that a seed replays each failure.
 var purePackages = []string{coreDir, "internal/failover/lease"}
@@ -81,6 +90,21 @@ func checkImports(sources []source) []string {
 				out = append(out, s.at(i.spec, "package %s is pure, and may not import %s", s.dir, i.path))
 			} else if to, _ := positionOf(i.below); ours && to != from && to.layer >= from.layer {
 				out = append(out, s.at(i.spec, "package %s may not import %s, which is in no lower layer", s.dir, i.path))
+			}
+		}
+	}
+	return out
+}
+
+// checkFailoverImports keeps the agent and its libraries free of failover, which lies in a lower layer than some of them.
+func checkFailoverImports(sources []source) (out []string) {
+	for _, s := range sources {
+		if s.test || within(s.dir, failoverClients...) || within(s.dir, testEquipment...) {
+			continue
+		}
+		for _, i := range s.imports() {
+			if within(i.below, failoverDir) {
+				out = append(out, s.at(i.spec, "package %s may not import %s; what the agent must know of services belongs in internal/service", s.dir, i.path))
 			}
 		}
 	}

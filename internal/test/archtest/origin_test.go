@@ -13,26 +13,10 @@ const (
 )
 
 var (
-	// Package origin names the types of packages that do I/O, so its imports alone prove nothing.
-	impureCall = regexp.MustCompile(`^(os|unix|syscall|rand|context|tree|journal|saved|storage|undochain)\.\w+$|^time\.(Now|Since|Until|Sleep)$`)
 	stateField = regexp.MustCompile(`^[*(]*[\w.]+\.state\.`)
 	// lentField belongs to package saved.
 	lentField = regexp.MustCompile(`\.state\.Ledger$`)
 )
-
-// checkOrigin checks that package origin reads no file and no clock.
-func checkOrigin(sources []source) (out []string) {
-	inspectPackage(sources, originDir, func(s source, n ast.Node) {
-		call, ok := n.(*ast.CallExpr)
-		if !ok {
-			return
-		}
-		if name := types.ExprString(call.Fun); impureCall.MatchString(name) && name != "tree.Lineage" {
-			out = append(out, s.at(n, "package origin is pure, and may not call %s", name))
-		}
-	})
-	return out
-}
 
 // checkStateWrites checks that package store neither assigns a field of its state, nor takes the address of one.
 func checkStateWrites(sources []source) (out []string) {

@@ -20,9 +20,11 @@ type rule struct {
 
 var rules = []rule{
 	{"imports", checkImports},
+	{"the agent does without failover", checkFailoverImports},
 	{"one reader of TOML", checkTOML},
 	{"core is pure", checkCore},
-	{"origin is pure", checkOrigin},
+	{"reconcile is pure", checkPure(reconcileDir, "failover.CheckImages", "failover.Upgrades", "failover.WithImages")},
+	{"origin is pure", checkPure(originDir, "tree.Lineage")},
 	{"origin owns the state", checkStateWrites},
 	{"package comments", checkPackageComments},
 	{"nothing left for later", checkLater},
