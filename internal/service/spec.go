@@ -1,13 +1,3 @@
-// Package service says what a service is: its definition (Spec), and its state across the cluster
-// (Assessor). The packages below it do the work:
-//
-//	catalog      in the agent: the replicated definitions, the reports of wrappers, and calls to them
-//	runner       the lease loop, which `edgeraft lock` and the supervisor share
-//	supervisor   as root on each device: follows the definition, and drives the resources
-//	install      puts a service under a supervisor, after a look at the device
-//	control      stop, move, pin, drain and the other commands, from any device
-//	systemd, compose, vip   one resource each
-//	fence        the gate and the control group that end a service when its lease ends
 package service
 
 import (

@@ -3,10 +3,10 @@
 //
 // The rest of what an idle service costs is decided in these places:
 //
-//	internal/sys/tick                        timers
+//	internal/sys/tick                                 timers
 //	internal/failover/data/replica/capture/quiet.go   searches for changes that have no event
 //	internal/failover/data/replica/holder_upkeep.go   reports
-//	app/client/arrivals.go                   calls that wait
+//	app/client/arrivals.go                            calls that wait
 package idle
 
 import (

@@ -4,16 +4,14 @@
 //
 // This package connects its parts to the agent and to the lease loop:
 //
-//	takeover   the rules for who may start, without I/O
-//	tree       entries, hashes and operations
 //	capture    on the holder: versions of the live folders
 //	stream     the protocol between the holder and one standby
 //	store      on each device: the folders, their hashes, and the order of all writes
 //	origin     the stored state of a store and its transitions, without I/O
-//	journal    the versions that the folders of a standby do not have yet
 //	archive    tar files for export and import
 //
-// Package saved, beside this one, holds the saved states.
+// Beside this package, takeover has the rules for who may start, tree the entries and their hashes, journal the
+// versions that the folders of a standby do not have yet, and saved the saved states.
 //
 // A standby asks the holder for a stream (standby.go), and the holder runs one sender for each (tenure.go).
 // admit.go decides whether this device may start, and peers.go asks what the others have.

@@ -4,7 +4,7 @@
 //	history     stores the states
 //	trash       holds the removed files for which the history has no room
 //	retention   decides which of them end
-//	undochain   reads those of earlier formats (in internal/compat)
+//	undochain   reads those of earlier formats (in internal/failover/compat)
 //
 // A Keeper packs the folders ahead of their next state (packer.go), saves (save.go, import.go) and reads (reader.go).
 // Expire does all periodic work (upkeep.go): it checks the packs, frees room (room.go), and converts (migrate.go).
@@ -27,6 +27,6 @@
 //
 // # Callers
 //
-// Below internal/failover/data/replica, store/preserve.go decides when a state is made. heal.go fetches what a state lacks, and
-// verify.go serves `edgeraft data verify`.
+// Below internal/failover/data/replica, store/preserve.go decides when a state is made. heal.go fetches what a state
+// lacks, and verify.go serves `edgeraft data verify`.
 package saved
