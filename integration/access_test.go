@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,33 +20,11 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// grant adds rights, and returns the device as the program of that grant sees it.
-func (a *agent) grant(name, options string) *agent {
-	a.t.Helper()
-	socket := a.path("s-access/" + name + "/edgeraft.sock")
-	a.answersWith("access add "+name+" "+options, "EDGERAFT_SOCKET="+socket)
-	limited := *a
-	limited.env = append(slices.Clone(a.env), "EDGERAFT_SOCKET="+socket)
-	limited.client = client.New(socket)
-	a.t.Cleanup(limited.client.Close)
-	return &limited
-}
-
-func (a *agent) answersWith(line string, texts ...string) {
-	a.t.Helper()
-	out := a.must(strings.Fields(line)...)
-	for _, text := range texts {
-		if !strings.Contains(out, text) {
-			a.t.Errorf("%s: want %q in: %s", line, text, out)
-		}
-	}
-}
-
 // connection returns a function that reports whether a connection, which is made now, is still served.
-func (a *agent) connection() (served func() bool) {
-	conn, err := net.Dial("unix", a.client.Socket())
+func connection(a *Agent) (served func() bool) {
+	conn, err := net.Dial("unix", a.Client.Socket())
 	if err != nil {
-		a.t.Fatal(err)
+		a.T.Fatal(err)
 	}
 	return func() bool {
 		defer conn.Close()
@@ -59,64 +36,64 @@ func (a *agent) connection() (served func() bool) {
 
 func TestAccessCommands(t *testing.T) {
 	t.Parallel()
-	a := newLoneAgent(t)
-	a.answersWith("access add pump --read house/", "The agent is off.")
-	a.startAlone()
-	a.must("init")
-	pump := a.grant("pump", "--queue water --enqueue mail")
-	other := a.grant("other", "--propose")
-	pump.fails(strings.Fields("put house/pump on"), 1, "sudo edgeraft access add pump --write house/pump")
-	pump.fails(strings.Fields("access add pump --propose"), 1, "main socket")
-	a.fails(strings.Fields("access add pump --read house/*"), 2, "is a pattern")
-	a.fails(strings.Fields("access add pump --group no-such-group"), 1, "groupadd")
-	a.fails([]string{"access", "add", "pump", "--config", newLoneAgent(t).path("edgeraft.toml")}, 1, "reads its grants from")
+	a := NewLoneAgent(t)
+	answersWith(a, "access add pump --read house/", "The agent is off.")
+	a.StartAlone()
+	a.Must("init")
+	pump := grant(a, "pump", "--queue water --enqueue mail")
+	other := grant(a, "other", "--propose")
+	pump.Fails(strings.Fields("put house/pump on"), 1, "sudo edgeraft access add pump --write house/pump")
+	pump.Fails(strings.Fields("access add pump --propose"), 1, "main socket")
+	a.Fails(strings.Fields("access add pump --read house/*"), 2, "is a pattern")
+	a.Fails(strings.Fields("access add pump --group no-such-group"), 1, "groupadd")
+	a.Fails([]string{"access", "add", "pump", "--config", NewLoneAgent(t).Path("edgeraft.toml")}, 1, "reads its grants from")
 
-	changed := pump.connection()
-	unchanged := other.connection()
-	a.grant("pump", "--write house/pump")
+	changed := connection(pump)
+	unchanged := connection(other)
+	grant(a, "pump", "--write house/pump")
 	if changed() || !unchanged() {
 		t.Error("a change must close the connections of its grant, and no others")
 	}
-	pump.must("put", "house/pump", "on")
-	a.answersWith("access list", "--read=house/ --write=house/pump --queue=water --enqueue=mail")
+	pump.Must("put", "house/pump", "on")
+	answersWith(a, "access list", "--read=house/ --write=house/pump --queue=water --enqueue=mail")
 
 	for _, path := range []string{"s-access/pump", "access/pump.toml"} {
-		shellIn(t, a.dir, "chmod o+rwx "+path)
-		a.awaitFinding("access_failed", path+" has mode")
-		a.grant("pump", "")
+		ShellIn(t, a.Dir, "chmod o+rwx "+path)
+		a.AwaitFinding("access_failed", path+" has mode")
+		grant(a, "pump", "")
 	}
-	shellIn(t, a.dir, "chmod 600 s-access/pump/edgeraft.sock")
-	a.awaitFinding("access_failed", "its mode was changed")
-	a.grant("pump", "")
-	shellIn(t, a.dir, "echo propose=true >>access/pump.toml")
-	a.awaitFinding("access_failed", "has changed")
-	a.answersWith("access list", "still has the rights")
+	ShellIn(t, a.Dir, "chmod 600 s-access/pump/edgeraft.sock")
+	a.AwaitFinding("access_failed", "its mode was changed")
+	grant(a, "pump", "")
+	ShellIn(t, a.Dir, "echo propose=true >>access/pump.toml")
+	a.AwaitFinding("access_failed", "has changed")
+	answersWith(a, "access list", "still has the rights")
 
-	a.grant("blocked", "")
-	a.proc.Kill()
+	grant(a, "blocked", "")
+	a.Proc.Kill()
 	for _, name := range []string{"access/other.toml", "s-access/blocked/edgeraft.sock"} {
-		if err := os.Remove(a.path(name)); err != nil {
+		if err := os.Remove(a.Path(name)); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(a.path(name), []byte("reed = []"), 0o644); err != nil {
+		if err := os.WriteFile(a.Path(name), []byte("reed = []"), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	a.startAlone()
-	a.awaitFinding("access_failed", "not a socket")
-	a.answersWith("access list", `unknown key "reed"`, "not a socket")
-	a.fails(strings.Fields("access add blocked"), 1, "has no socket")
-	pump.answersWith("get house/pump", "on")
+	a.StartAlone()
+	a.AwaitFinding("access_failed", "not a socket")
+	answersWith(a, "access list", `unknown key "reed"`, "not a socket")
+	a.Fails(strings.Fields("access add blocked"), 1, "has no socket")
+	answersWith(pump, "get house/pump", "on")
 
-	removed := pump.connection()
+	removed := connection(pump)
 	for _, name := range []string{"pump", "other", "blocked"} {
-		a.must("access", "remove", name)
+		a.Must("access", "remove", name)
 	}
 	if removed() {
 		t.Error("a connection has outlasted its grant")
 	}
-	a.answersWith("access list --json", `{"grants":[]}`)
-	if out, _ := a.cli("", "status", "--json"); strings.Contains(out, "access_failed") {
+	answersWith(a, "access list --json", `{"grants":[]}`)
+	if out, _ := a.CLI("", "status", "--json"); strings.Contains(out, "access_failed") {
 		t.Errorf("the finding stays: %s", out)
 	}
 }
@@ -150,12 +127,12 @@ func TestAccessForUnchangedPrograms(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "python3", "python3")
 	const release = "96b4109"
-	a := newLoneAgent(t)
-	a.startAlone()
-	a.must("init")
-	a.must("put", "alarm/code", "1234")
+	a := NewLoneAgent(t)
+	a.StartAlone()
+	a.Must("init")
+	a.Must("put", "alarm/code", "1234")
 
-	bank := a.grant("bank", "--object bank")
+	bank := grant(a, "bank", "--object bank")
 	for _, want := range []string{"5", "10"} {
 		teller := startTeller(bank, firstBank)
 		if got, err := teller.ask("deposit ann 5"); got != want {
@@ -164,10 +141,10 @@ func TestAccessForUnchangedPrograms(t *testing.T) {
 		teller.kill()
 	}
 
-	pump := a.grant("pump", "--read house/ --write house/pump --lock pump --lock job --propose --object counter --object notes")
+	pump := grant(a, "pump", "--read house/ --write house/pump --lock pump --lock job --propose --object counter --object notes")
 	for _, module := range []string{lab.ReleaseModule(t, release), lab.ReleaseModule(t, lab.FifthRelease), lab.ReleaseModule(t, lab.SixthRelease), "../python"} {
 		python := exec.CommandContext(t.Context(), "python3", "-B", "-c", programUnderGrant)
-		python.Env = append([]string{"PYTHONPATH=" + module}, pump.env...)
+		python.Env = append([]string{"PYTHONPATH=" + module}, pump.Env...)
 		if out, err := python.CombinedOutput(); err != nil || !strings.Contains(string(out), "--read alarm/code") {
 			t.Errorf("%s: %v: %s", module, err, out)
 		}
@@ -175,7 +152,7 @@ func TestAccessForUnchangedPrograms(t *testing.T) {
 
 	var notes int
 	counter := library.JSON(&notes, func(raft.Entry) []byte { notes++; return nil })
-	object, err := replicated.Open(t.Context(), pump.client, "notes", counter, replicated.Options{})
+	object, err := replicated.Open(t.Context(), pump.Client, "notes", counter, replicated.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -183,36 +160,36 @@ func TestAccessForUnchangedPrograms(t *testing.T) {
 	if _, err := object.Propose(t.Context(), []byte("x")); err != nil {
 		t.Error(err)
 	}
-	if out := bank.must("objects", "list"); strings.Contains(out, "notes") || !strings.Contains(out, "bank") {
+	if out := bank.Must("objects", "list"); strings.Contains(out, "notes") || !strings.Contains(out, "bank") {
 		t.Errorf("the bank sees these objects: %s", out)
 	}
 
-	pump.answersWith("once --every 1h job -- echo ran", "ran")
-	pump.fails(strings.Fields("once --until-healthy job -- true"), 1, "main socket")
-	pump.fails(strings.Fields("service status"), 1, "main socket")
-	pump.fails(strings.Fields("service status wiki"), 1, "main socket")
+	answersWith(pump, "once --every 1h job -- echo ran", "ran")
+	pump.Fails(strings.Fields("once --until-healthy job -- true"), 1, "main socket")
+	pump.Fails(strings.Fields("service status"), 1, "main socket")
+	pump.Fails(strings.Fields("service status wiki"), 1, "main socket")
 	for _, binary := range []string{"", lab.ReleaseBinary(t, release), lab.ReleaseBinary(t, lab.FifthRelease), lab.ReleaseBinary(t, lab.SixthRelease)} {
-		pump.release = binary
-		pump.answersWith("lock pump -- printenv EDGERAFT_LOCK", "pump")
-		pump.fails(strings.Fields("lock boiler -- true"), 1, "access add pump --lock boiler")
-		pump.must("put", "house/pump", "off")
-		pump.must("propose", "x")
-		pump.answersWith("list", "house/pump")
-		pump.answersWith("status", "limited to the grant pump")
+		pump.Release = binary
+		answersWith(pump, "lock pump -- printenv EDGERAFT_LOCK", "pump")
+		pump.Fails(strings.Fields("lock boiler -- true"), 1, "access add pump --lock boiler")
+		pump.Must("put", "house/pump", "off")
+		pump.Must("propose", "x")
+		answersWith(pump, "list", "house/pump")
+		answersWith(pump, "status", "limited to the grant pump")
 	}
 }
 
 // Each waiter has a client, and so a connection, of its own. There are more of them than a limited socket accepts.
 func TestAccessKeepsLockBesideWaiters(t *testing.T) {
 	t.Parallel()
-	a := loneAgent(t)
-	pump := a.grant("pump", "--lock pump --lock busy --write house/")
+	a := LoneAgent(t)
+	pump := grant(a, "pump", "--lock pump --lock busy --write house/")
 	long := client.AcquireOptions{TTL: 5 * time.Minute}
-	held, err := pump.client.AcquireLock(t.Context(), "pump", long)
+	held, err := pump.Client.AcquireLock(t.Context(), "pump", long)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := a.client.AcquireLock(t.Context(), "busy", long); err != nil {
+	if _, err := a.Client.AcquireLock(t.Context(), "busy", long); err != nil {
 		t.Fatal(err)
 	}
 
@@ -221,7 +198,7 @@ func TestAccessKeepsLockBesideWaiters(t *testing.T) {
 	defer cancel()
 	ended := make(chan error, waiters)
 	for range waiters {
-		waiter := client.New(pump.client.Socket())
+		waiter := client.New(pump.Client.Socket())
 		t.Cleanup(waiter.Close)
 		go func() {
 			for {
@@ -239,11 +216,11 @@ func TestAccessKeepsLockBesideWaiters(t *testing.T) {
 		}
 	}
 
-	pump.must("put", "house/pump", "on")
-	if _, err := pump.client.RenewLock(t.Context(), "pump", held.Token); err != nil {
+	pump.Must("put", "house/pump", "on")
+	if _, err := pump.Client.RenewLock(t.Context(), "pump", held.Token); err != nil {
 		t.Error(err)
 	}
-	a.awaitFinding("program_refused", "pump has 32 calls that wait for a lock")
+	a.AwaitFinding("program_refused", "pump has 32 calls that wait for a lock")
 }
 
 const mirrorUnderGrant = `
@@ -255,13 +232,13 @@ for item in edgeraft.connect().watch("garden/"):
 func TestAccessChangeRenewsMirrors(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "python3", "python3")
-	a := loneAgent(t)
-	a.must("put", "garden/bed", "wet")
-	a.must("put", "garden/pond", "full")
-	gardener := a.grant("gardener", "--read garden/bed")
-	mirrors := []*lab.Process{gardener.run("watch", "--current", "garden/")}
+	a := LoneAgent(t)
+	a.Must("put", "garden/bed", "wet")
+	a.Must("put", "garden/pond", "full")
+	gardener := grant(a, "gardener", "--read garden/bed")
+	mirrors := []*lab.Process{gardener.Run("watch", "--current", "garden/")}
 	for _, module := range []string{lab.ReleaseModule(t, "96b4109"), lab.ReleaseModule(t, lab.FifthRelease), lab.ReleaseModule(t, lab.SixthRelease), "../python"} {
-		env := append([]string{"PYTHONPATH=" + module}, gardener.env...)
+		env := append([]string{"PYTHONPATH=" + module}, gardener.Env...)
 		mirrors = append(mirrors, lab.Start(t, lab.Command{Name: module, Args: []string{"python3", "-Bc", mirrorUnderGrant}, Env: env}))
 	}
 	allShow := func(pattern string) {
@@ -277,8 +254,8 @@ func TestAccessChangeRenewsMirrors(t *testing.T) {
 	}
 	allShow(`present\s+garden/bed`)
 
-	a.grant("gardener", "--read house/")
-	a.must("put", "garden/bed", "dry")
+	grant(a, "gardener", "--read house/")
+	a.Must("put", "garden/bed", "dry")
 	allShow(`put\s+garden/bed`)
 	for _, mirror := range mirrors {
 		if strings.Count(mirror.Log(), "present") != 1 {
@@ -286,27 +263,27 @@ func TestAccessChangeRenewsMirrors(t *testing.T) {
 		}
 	}
 
-	a.grant("gardener", "--read garden/")
+	grant(a, "gardener", "--read garden/")
 	allShow(`present\s+garden/pond`)
-	a.grant("gardener", "--read= --read garden/bed")
+	grant(a, "gardener", "--read= --read garden/bed")
 	allShow(`delete\s+garden/pond`)
 }
 
 func TestAccessNamesTheGroupOfItsGrant(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "python3", "python3")
-	a := loneAgent(t)
-	pump := a.grant("pump", "--group 4711 --read house/")
+	a := LoneAgent(t)
+	pump := grant(a, "pump", "--group 4711 --read house/")
 	for change, text := range map[string]string{"chmod 700": "keeps the group 4711 out", "chgrp 4712": "instead of 4711"} {
-		shellIn(t, a.dir, change+" s-access/pump")
-		a.awaitFinding("access_failed", text)
-		a.grant("pump", "")
+		ShellIn(t, a.Dir, change+" s-access/pump")
+		a.AwaitFinding("access_failed", text)
+		grant(a, "pump", "")
 	}
-	stranger := pump.asNobody(t, 65534)
+	stranger := pump.AsNobody(t, 65534)
 	listed, _ := stranger("", "list")
 	why, _ := stranger("", "why")
 	python := exec.CommandContext(t.Context(), "python3", "-Bc", "import edgeraft, os; os.seteuid(65534); edgeraft.connect().status()")
-	python.Env = append([]string{"PYTHONPATH=../python"}, pump.env...)
+	python.Env = append([]string{"PYTHONPATH=../python"}, pump.Env...)
 	raised, _ := python.CombinedOutput()
 	for _, advice := range []string{listed, why, string(raised)} {
 		if !strings.Contains(advice, "group of its grant") || strings.Contains(advice, "usermod") {

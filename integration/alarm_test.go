@@ -16,11 +16,11 @@ import (
 func TestAlarmsWithoutMajority(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := &cluster{t: t, net: net}
-	alarms := map[*agent]string{}
+	c := &Cluster{T: t, Net: net}
+	alarms := map[*Agent]string{}
 	online := filepath.Join(t.TempDir(), "online")
 	for i := range 3 {
-		usesCLI := strings.Join(program, " ") + " list --stale >/dev/null || exit\n"
+		usesCLI := strings.Join(Program, " ") + " list --stale >/dev/null || exit\n"
 		program, told := filepath.Join(t.TempDir(), "alarm"), filepath.Join(t.TempDir(), "told")
 		if i == 2 {
 			usesCLI += "[ -e " + online + " ] || exit 7\n"
@@ -28,15 +28,15 @@ func TestAlarmsWithoutMajority(t *testing.T) {
 		if err := os.WriteFile(program, []byte("#!/bin/sh\n"+usesCLI+"echo \"$1 $EDGERAFT_CODE\" >> "+told+"\n"), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		a := newAgent(t, net, i+1, "EDGERAFT_ON_ALARM="+program)
-		c.agents, alarms[a] = append(c.agents, a), told
+		a := NewAgent(t, net, i+1, "EDGERAFT_ON_ALARM="+program)
+		c.Agents, alarms[a] = append(c.Agents, a), told
 	}
-	formOf(t, c.agents...)
-	c.awaitLeader(c.agents)
+	FormOf(t, c.Agents...)
+	c.AwaitLeader(c.Agents)
 	await := func(want string) {
 		t.Helper()
-		for _, a := range c.agents[:2] {
-			lab.Eventually(t, a.name()+" tells "+want, 4*time.Minute*slowness, func() error {
+		for _, a := range c.Agents[:2] {
+			lab.Eventually(t, a.Name()+" tells "+want, 4*time.Minute*Slowness, func() error {
 				text, _ := os.ReadFile(alarms[a])
 				if got := strings.Join(strings.Fields(string(text)), " "); got != want {
 					return fmt.Errorf("it told %q", got)
@@ -47,16 +47,16 @@ func TestAlarmsWithoutMajority(t *testing.T) {
 	}
 	net.Partition([]int{1}, []int{2}, []int{3})
 	await("problem no_quorum")
-	c.agents[2].awaitFinding("alarm_failed", "exit status 7")
+	c.Agents[2].AwaitFinding("alarm_failed", "exit status 7")
 	net.Heal()
-	for _, a := range c.agents {
+	for _, a := range c.Agents {
 		awaitWell(t, a, "with all back")
 	}
 	if err := os.WriteFile(online, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	await("problem no_quorum over no_quorum") // and nothing else, such as a missing leader
-	if text, err := os.ReadFile(alarms[c.agents[2]]); err == nil {
+	if text, err := os.ReadFile(alarms[c.Agents[2]]); err == nil {
 		t.Errorf("the third device has told %q", text)
 	}
 }
@@ -65,20 +65,20 @@ func TestAWaitingAlarmOutlastsItsLeader(t *testing.T) {
 	t.Parallel()
 	alarms := newAlarmLog(t)
 	alarms.refuse()
-	c := newCluster(t, lab.New(t, 3), alarms.setting())
-	c.form()
-	first := c.awaitLeader(c.agents)
-	first.awaitCLI("queue", "put", "--attempts", "1", "door", "x")
-	worker := first.run("queue", "work", "door", "--", "false")
-	first.awaitFinding("alarm_failed", "a message waits")
+	c := NewCluster(t, lab.New(t, 3), alarms.setting())
+	c.Form()
+	first := c.AwaitLeader(c.Agents)
+	first.AwaitCLI("queue", "put", "--attempts", "1", "door", "x")
+	worker := first.Run("queue", "work", "door", "--", "false")
+	first.AwaitFinding("alarm_failed", "a message waits")
 	worker.Kill()
-	first.proc.Kill()
+	first.Proc.Kill()
 
 	// The next leader knows of the problem only from the list of the first one.
-	other := c.others(first)[0]
-	other.awaitCLI("queue", "drop", "door", "failed")
-	first.start()
+	other := c.Others(first)[0]
+	other.AwaitCLI("queue", "drop", "door", "failed")
+	first.Start()
 	alarms.accept()
 	alarms.await("problem:queue_failed", "over:queue_failed")
-	c.awaitFine()
+	awaitFine(c)
 }

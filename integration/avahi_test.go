@@ -12,24 +12,6 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-// avahi starts a D-Bus daemon and an avahi-daemon for one device. They have a private /run, and all
-// their processes end with the avahi-daemon.
-const avahi = `set -e
-mount -t tmpfs none /run
-mkdir -p /run/dbus /run/avahi-daemon
-chown avahi /run/avahi-daemon
-cat > /run/avahi.conf <<X
-[server]
-host-name=avahi-host
-allow-interfaces=eth0
-[publish]
-publish-workstation=yes
-[rlimits]
-X
-dbus-daemon --system --nofork --nopidfile &
-until [ -S /run/dbus/system_bus_socket ]; do sleep 0.05; done
-exec avahi-daemon -f /run/avahi.conf --no-chroot --no-rlimits --no-drop-root`
-
 // askAvahi asks a host for the address of avahi-host.local by unicast, and fails without an answer.
 const askAvahi = `
 import socket, sys
@@ -42,11 +24,11 @@ assert socket.inet_aton(sys.argv[1]) in s.recv(9000)
 // Devices on hosts with avahi find each other, although avahi also answers mDNS there.
 func TestBesideAvahi(t *testing.T) {
 	t.Parallel()
-	needMulticast(t)
+	NeedMulticast(t)
 	lab.NeedCommand(t, "avahi-daemon", "avahi-daemon")
 	lab.NeedCommand(t, "dbus-daemon", "dbus")
 	net := lab.New(t, 3)
-	c := newCluster(t, net)
+	c := NewCluster(t, net)
 	for i := 1; i <= 2; i++ { // two of the three hosts run avahi
 		// A private process namespace, so that D-Bus ends with the daemon.
 		daemon := net.Start(i, lab.Command{Name: "avahi",
@@ -58,22 +40,22 @@ func TestBesideAvahi(t *testing.T) {
 			return nil
 		})
 	}
-	c.form()
-	c.load = startLoad(t, c.agents)
-	c.found("beside avahi")
+	c.Form()
+	c.Load = StartLoad(t, c.Agents)
+	awaitContact(c, "beside avahi")
 	lab.Eventually(t, "avahi still answers unicast queries", 30*time.Second, func() error {
 		return exec.Command("ip", "netns", "exec", net.Namespace(3), "python3", "-c", askAvahi, net.Addr(1)).Run()
 	})
-	c.agents[0].doctor().must(t, "multicast", "ok", "this device itself answered")
-	for _, a := range c.agents {
-		a.proc.Kill()
-		if err := os.Remove(filepath.Join(a.dir, "data", "addresses")); err != nil && !errors.Is(err, os.ErrNotExist) {
+	c.Agents[0].Doctor().Must(t, "multicast", "ok", "this device itself answered")
+	for _, a := range c.Agents {
+		a.Proc.Kill()
+		if err := os.Remove(filepath.Join(a.Dir, "data", "addresses")); err != nil && !errors.Is(err, os.ErrNotExist) {
 			t.Fatal(err)
 		}
 	}
-	for _, a := range c.agents {
-		a.start()
+	for _, a := range c.Agents {
+		a.Start()
 	}
-	c.found("restarted beside avahi, with nothing kept")
-	c.load.end()
+	awaitContact(c, "restarted beside avahi, with nothing kept")
+	c.Load.End()
 }

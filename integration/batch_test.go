@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -18,23 +17,6 @@ import (
 )
 
 var readings = flag.Int64("readings", 1_000_000, "the number of readings in TestReadingsArriveInOrder")
-
-// numbers returns a line for each number.
-func numbers(first, last int64) string {
-	var lines strings.Builder
-	for i := first; i <= last; i++ {
-		fmt.Fprintln(&lines, i)
-	}
-	return lines.String()
-}
-
-func (a *agent) sendsLines(input string, args ...string) {
-	a.t.Helper()
-	sent, err := a.cli(input, append(args, "--lines")...)
-	if want := strconv.Itoa(strings.Count(input, "\n")); err != nil || strings.TrimSpace(sent) != want {
-		a.t.Fatalf("it has sent %q of %s lines: %v", sent, want, err)
-	}
-}
 
 // followReadings counts the numbered readings that a worker prints. One may come again, but none may be early.
 func followReadings(t *testing.T, output *os.File) *atomic.Int64 {
@@ -57,16 +39,16 @@ func followReadings(t *testing.T, output *os.File) *atomic.Int64 {
 }
 
 // startLogger sends the readings in thirds, so that each fault meets a stream on a machine of any speed.
-func (a *agent) startLogger() (logger *lab.Process, nextThird func()) {
-	fifo := a.path("readings")
+func startLogger(a *Agent) (logger *lab.Process, nextThird func()) {
+	fifo := a.Path("readings")
 	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
-		a.t.Fatal(err)
+		a.T.Fatal(err)
 	}
-	put := a.commandLine("queue", "put", "--lines", "--outbox", "--timeout", "10m", testQueue)
-	logger = a.net.Start(a.i, lab.Command{Name: "the logger", Args: append([]string{"sh", "-c", `exec "$@" <"$0"`, fifo}, put...), Env: a.env})
+	put := a.CommandLine("queue", "put", "--lines", "--outbox", "--timeout", "10m", testQueue)
+	logger = a.Net.Start(a.Number, lab.Command{Name: "the logger", Args: append([]string{"sh", "-c", `exec "$@" <"$0"`, fifo}, put...), Env: a.Env})
 	input, err := os.OpenFile(fifo, os.O_WRONLY, 0)
 	if err != nil {
-		a.t.Fatal(err)
+		a.T.Fatal(err)
 	}
 	asked := make(chan struct{}, 3)
 	go func() {
@@ -74,7 +56,7 @@ func (a *agent) startLogger() (logger *lab.Process, nextThird func()) {
 		for third := range int64(3) {
 			select {
 			case <-asked:
-			case <-a.t.Context().Done():
+			case <-a.T.Context().Done():
 			}
 			_, _ = input.WriteString(numbers(third**readings/3+1, (third+1)**readings/3)) // the test notices what is missing
 		}
@@ -84,9 +66,9 @@ func (a *agent) startLogger() (logger *lab.Process, nextThird func()) {
 
 func TestReadingsArriveInOrder(t *testing.T) {
 	t.Parallel()
-	c := releasedCluster(t, "")
-	leader := c.awaitLeader(c.agents)
-	sensor, office := c.others(leader)[0], c.others(leader)[1]
+	c := ReleasedCluster(t, "")
+	leader := c.AwaitLeader(c.Agents)
+	sensor, office := c.Others(leader)[0], c.Others(leader)[1]
 	output, printed, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -94,69 +76,69 @@ func TestReadingsArriveInOrder(t *testing.T) {
 	t.Cleanup(func() { printed.Close() })
 	arrived := followReadings(t, output)
 	awaitShare := func(percent int64) {
-		lab.Eventually(t, fmt.Sprint(percent, " % have arrived"), 15*time.Minute*slowness, func() error {
+		lab.Eventually(t, fmt.Sprint(percent, " % have arrived"), 15*time.Minute*Slowness, func() error {
 			if n := arrived.Load(); n < *readings*percent/100 && !t.Failed() {
 				return fmt.Errorf("%d have", n)
 			}
 			return nil
 		})
 	}
-	worker := office.commandLine("queue", "work", "--batch", "500", testQueue, "--", "cat")
-	c.net.Start(office.i, lab.Command{Name: "the worker", Args: worker, Env: office.env, Stdout: printed})
+	worker := office.CommandLine("queue", "work", "--batch", "500", testQueue, "--", "cat")
+	c.Net.Start(office.Number, lab.Command{Name: "the worker", Args: worker, Env: office.Env, Stdout: printed})
 
-	logger, nextThird := sensor.startLogger()
+	logger, nextThird := startLogger(sensor)
 
 	nextThird()
 	awaitShare(10)
-	c.net.Isolate(sensor.i)
+	c.Net.Isolate(sensor.Number)
 	nextThird()
-	sensor.awaitFinding("outbox_waiting")
-	c.net.Heal()
+	sensor.AwaitFinding("outbox_waiting")
+	c.Net.Heal()
 
 	awaitShare(50)
-	leader.awaitCLI("members", "transfer", leader.name())
+	leader.AwaitCLI("members", "transfer", leader.Name())
 	nextThird()
-	leader.proc.Kill()
+	leader.Proc.Kill()
 	awaitShare(75)
-	leader.start()
+	leader.Start()
 
 	awaitShare(100)
-	leader.awaitQueue(api.Queue{})
-	if err := logger.Wait(time.Minute * slowness); err != nil || lacking(logger.Log(), fmt.Sprintln(*readings)) != nil {
+	awaitQueue(leader, api.Queue{})
+	if err := logger.Wait(time.Minute * Slowness); err != nil || Lacking(logger.Log(), fmt.Sprintln(*readings)) != nil {
 		t.Errorf("the logger ended with %v", err)
 	}
 }
 
 func TestBadJobInABatch(t *testing.T) {
 	t.Parallel()
-	a := loneAgent(t)
-	a.sendsLines("1\r\nbad\n\xff\n", "queue", "put", "--attempts", "2", testQueue)
-	worker := a.work(`jobs=$(cat); case $jobs in *bad*) exit 7;; esac; echo "$EDGERAFT_QUEUE $jobs"`, "--batch", "10")
+	a := LoneAgent(t)
+	sendsLines(a, "1\r\nbad\n\xff\n", "queue", "put", "--attempts", "2", testQueue)
+	worker := work(a, `jobs=$(cat); case $jobs in *bad*) exit 7;; esac; echo "$EDGERAFT_QUEUE $jobs"`, "--batch", "10")
 	awaitOutput(t, worker, "the batch of jobs")
 	awaitOutput(t, worker, `"value":"1"}`)
 	awaitOutput(t, worker, `"value_base64":"/w=="}`)
-	a.awaitQueue(api.Queue{Failed: 1})
-	a.answersWith("queue list water failed", "bad", "exit code 7")
+	awaitQueue(a, api.Queue{Failed: 1})
+	answersWith(a, "queue list water failed", "bad", "exit code 7")
 	worker.Terminate(time.Minute)
 
-	a.sendsLines(numbers(1, 3), "queue", "put", testQueue)
-	worker = a.work(`read -r first; echo "$first"`, "--batch", "10")
+	sendsLines(a, numbers(1, 3), "queue", "put", testQueue)
+	worker = work(a, `read -r first; echo "$first"`, "--batch", "10")
 	awaitOutput(t, worker, "has read only")
 	awaitOutput(t, worker, `"value":"3"}`)
 }
 
 func TestReleasedWatchResumesAmongBatches(t *testing.T) {
 	t.Parallel()
-	a := loneAgent(t)
-	first := a.must("propose", "0")
-	shown := a.path("shown")
+	a := LoneAgent(t)
+	first := a.Must("propose", "0")
+	shown := a.Path("shown")
 	released := []string{"sh", "-c", `exec "$@" >"$0"`, shown, lab.ReleaseBinary(t, lab.SixthRelease), "watch", "--json", "--from", first}
-	a.net.Start(a.i, lab.Command{Name: "the watch of release 0.6", Args: released, Env: a.env})
+	a.Net.Start(a.Number, lab.Command{Name: "the watch of release 0.6", Args: released, Env: a.Env})
 	want := "0\n"
 	for range 2 {
-		a.sendsLines(numbers(1, 2500), "propose")
+		sendsLines(a, numbers(1, 2500), "propose")
 		want += numbers(1, 2500)
-		lab.Eventually(t, "the watch shows each command once", time.Minute*slowness, func() error {
+		lab.Eventually(t, "the watch shows each command once", time.Minute*Slowness, func() error {
 			lines, err := os.ReadFile(shown)
 			var got strings.Builder
 			for line := range strings.Lines(string(lines)) {
@@ -170,34 +152,34 @@ func TestReleasedWatchResumesAmongBatches(t *testing.T) {
 			}
 			return nil
 		})
-		a.proc.Kill()
-		a.start()
-		a.awaitCLI("put", "key", "back")
+		a.Proc.Kill()
+		a.Start()
+		a.AwaitCLI("put", "key", "back")
 	}
 }
 
 func TestBridgePublishesLinesOneByOne(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 2)
-	plain := b.agents[1]
-	plain.env = append(plain.env, "EDGERAFT_BRIDGE_PROPOSE=false")
+	plain := b.Agents[1]
+	plain.Env = append(plain.Env, "EDGERAFT_BRIDGE_PROPOSE=false")
 	a := b.start()
 	messages := b.subscribe("commands")
-	a.sendsLines(numbers(1, 3), "propose")
+	sendsLines(a, numbers(1, 3), "propose")
 	b.awaitLine(messages, `"value":"3"`)
 	if got := commandsOf(t, messages); strings.Join(got, " ") != "1 2 3" {
 		t.Errorf("a client has got %q", got)
 	}
-	plain.sendsLines(numbers(1, 3), "propose")
-	a.awaitFinding("bridge_failed", "did not get the command", "it is a batch")
+	sendsLines(plain, numbers(1, 3), "propose")
+	a.AwaitFinding("bridge_failed", "did not get the command", "it is a batch")
 }
 
 // TestShortJobsBringASnapshot keeps a restart short, because the agent answers only after its replay.
 func TestShortJobsBringASnapshot(t *testing.T) {
 	t.Parallel()
-	a := newLoneAgent(t, "EDGERAFT_LIMITS_LOG_BYTES=1048576")
-	a.must("init")
-	a.startAlone()
-	a.sendsLines(strings.Repeat("1\n", 5000), "queue", "put", testQueue) // far less than a quarter of the log
-	a.awaitSnapshotAfter(0)
+	a := NewLoneAgent(t, "EDGERAFT_LIMITS_LOG_BYTES=1048576")
+	a.Must("init")
+	a.StartAlone()
+	sendsLines(a, strings.Repeat("1\n", 5000), "queue", "put", testQueue) // far less than a quarter of the log
+	a.AwaitSnapshotAfter(0)
 }

@@ -11,10 +11,10 @@ func TestDoctorFindsLostBatches(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
 	net.LoseBatches(3)
-	c := &cluster{t: t, net: net, agents: []*agent{newAgent(t, net, 1), newAgent(t, net, 2, "EDGERAFT_UDP_BATCHES=false"), newAgent(t, net, 3)}}
-	formOf(t, c.agents...)
-	reports := c.doctors()
-	reports[0].must(t, "members", "warning", "not to a batch")
-	reports[0].must(t, "members", "ok", c.agents[1].name())
-	reports[1].must(t, "members", "ok", c.agents[2].name())
+	c := &Cluster{T: t, Net: net, Agents: []*Agent{NewAgent(t, net, 1), NewAgent(t, net, 2, "EDGERAFT_UDP_BATCHES=false"), NewAgent(t, net, 3)}}
+	FormOf(t, c.Agents...)
+	reports := doctors(c)
+	reports[0].Must(t, "members", "warning", "not to a batch")
+	reports[0].Must(t, "members", "ok", c.Agents[1].Name())
+	reports[1].Must(t, "members", "ok", c.Agents[2].Name())
 }

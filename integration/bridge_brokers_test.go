@@ -24,12 +24,12 @@ func houseKeys(n int) map[string]string {
 }
 
 // awaitComparison waits until the bridge has compared all topics with the keys once more, and so has cleared a new one.
-func (b *bridged) awaitComparison(cleared *collector) {
-	b.t.Helper()
-	before := len(cleared.lines())
+func (b *bridged) awaitComparison(cleared *Collector) {
+	b.T.Helper()
+	before := len(cleared.Lines())
 	b.publish("kv/stray/next", "x") // a listing would find a retained one, and rightly lead to the next listing
-	lab.Eventually(b.t, "the bridge clears a topic", 60*time.Second*slowness, func() error {
-		if got := cleared.lines()[before:]; !slices.ContainsFunc(got, func(line string) bool { return strings.HasPrefix(line, "0") }) {
+	lab.Eventually(b.T, "the bridge clears a topic", 60*time.Second*Slowness, func() error {
+		if got := cleared.Lines()[before:]; !slices.ContainsFunc(got, func(line string) bool { return strings.HasPrefix(line, "0") }) {
 			return fmt.Errorf("the lengths and payloads are %q", got)
 		}
 		return nil
@@ -38,8 +38,8 @@ func (b *bridged) awaitComparison(cleared *collector) {
 
 // mustBecomeQuiet checks that the bridge has kept its connection, and has no finding. It waits for a comparison that
 // publishes no value and lists nothing.
-func (b *bridged) mustBecomeQuiet(a *agent, proxy *laxProxy) laxCounts {
-	b.t.Helper()
+func (b *bridged) mustBecomeQuiet(a *Agent, proxy *laxProxy) laxCounts {
+	b.T.Helper()
 	cleared := b.subscribe("kv/stray/next", "-F", "%l %p")
 	var before, after laxCounts
 	for range 5 {
@@ -52,10 +52,10 @@ func (b *bridged) mustBecomeQuiet(a *agent, proxy *laxProxy) laxCounts {
 		}
 	}
 	if after != before || after.connections != 1 {
-		b.t.Errorf("the bridge goes on from %+v to %+v", before, after)
+		b.T.Errorf("the bridge goes on from %+v to %+v", before, after)
 	}
-	if st, err := a.status(); err != nil || st.Answer.NeedsPerson() {
-		b.t.Errorf("%+v, %v", st.Findings, err)
+	if st, err := a.Status(); err != nil || st.Answer.NeedsPerson() {
+		b.T.Errorf("%+v, %v", st.Findings, err)
 	}
 	return after
 }
@@ -82,12 +82,12 @@ func TestBridgeTakesALateListing(t *testing.T) {
 	a := b.start()
 	for _, row := range rows {
 		keys := houseKeys(row.keys)
-		a.changeAll(keys)
+		changeAll(a, keys)
 		b.awaitTopics("online", keys)
-		a.proc.Kill()
+		a.Proc.Kill()
 		proxy.take(freedoms{listing: row.listing})
-		a.start()
-		b.awaitOnline(b.agents)
+		a.Start()
+		b.awaitOnline(b.Agents)
 		seen := b.mustBecomeQuiet(a, proxy)
 		t.Logf("%s: %+v", row.name, seen)
 		if seen.values > row.keys {
@@ -105,20 +105,20 @@ func TestBridgeAtALaxBroker(t *testing.T) {
 			proxy := b.behindProxy()
 			a := b.start()
 			keys := houseKeys(40)
-			a.changeAll(keys)
+			changeAll(a, keys)
 			b.awaitTopics("online", keys)
 			commands := b.subscribe("commands")
-			a.proc.Kill()
+			a.Proc.Kill()
 			b.publish("kv/stray/deleted", "old", "-r")
 			b.publish("kv/house/1", "false", "-r")
 			b.publish("kv/house/2", "", "-r")
 
 			proxy.take(freedoms{seed: seed + 1})
-			a.start()
+			a.Start()
 			for _, value := range []string{"new", "", "old"} { // while the listings are under way
-				a.changeAll(map[string]string{"house/3": value, "house/4": value, "house/5": value})
+				changeAll(a, map[string]string{"house/3": value, "house/4": value, "house/5": value})
 			}
-			b.awaitOnline(b.agents)
+			b.awaitOnline(b.Agents)
 			want := []string{"one", "two", "three"}
 			for _, value := range want {
 				b.ask("propose", value, value)
@@ -145,7 +145,7 @@ func TestBridgeCorrectsALateWill(t *testing.T) {
 	state := b.subscribe("bridge")
 	const wills = 20 // more than the refresh of the state corrects in the time
 	sent := 0
-	lab.Eventually(t, "each will is corrected", 60*time.Second*slowness, func() error {
+	lab.Eventually(t, "each will is corrected", 60*time.Second*Slowness, func() error {
 		if strings.Count(state.String(), "offline\nonline") < sent {
 			return fmt.Errorf("the states are %q", state.String())
 		}
@@ -163,7 +163,7 @@ func TestBridgeReportsALowerQoS(t *testing.T) {
 	b := newBridged(t, 1)
 	b.behindProxy().take(freedoms{onlyQoS0: true})
 	a := b.start()
-	a.awaitFinding("bridge_failed", "only at QoS 0")
+	a.AwaitFinding("bridge_failed", "only at QoS 0")
 	b.ask("set/house/pump", "ON", "")
 	b.awaitTopics("online", map[string]string{"house/pump": "ON"})
 }
@@ -180,27 +180,27 @@ modules: {mod_mqtt: {}}
 
 // startEjabberd runs the MQTT broker of ejabberd in place of Mosquitto. It takes any user with any password.
 func (b *bridged) startEjabberd() {
-	b.t.Helper()
-	lab.NeedCommand(b.t, "ejabberdctl", "ejabberd")
+	b.T.Helper()
+	lab.NeedCommand(b.T, "ejabberdctl", "ejabberd")
 	installed, _ := filepath.Glob("/usr/lib/*/ejabberd-*") // the pattern is valid
 	if len(installed) == 0 {
-		b.t.Fatal("the package ejabberd has no folder below /usr/lib")
+		b.T.Fatal("the package ejabberd has no folder below /usr/lib")
 	}
-	b.broker.write("ejabberd.yml", ejabberdSettings)
-	b.broker.login = []string{"-u", "client", "-P", "any"}
-	b.broker.proc = b.net.Start(b.broker.i, lab.Command{
+	b.broker.Write("ejabberd.yml", ejabberdSettings)
+	b.broker.Login = []string{"-u", "client", "-P", "any"}
+	b.broker.Proc = b.Net.Start(b.broker.Number, lab.Command{
 		Name: "ejabberd",
 		Args: []string{
 			"erl", "+S", "1", "+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none", // no thread spins on a busy machine
-			"-noinput", "-mnesia", "dir", fmt.Sprintf("%q", b.broker.path("db")), "-s", "ejabberd",
+			"-noinput", "-mnesia", "dir", fmt.Sprintf("%q", b.broker.Path("db")), "-s", "ejabberd",
 		},
 		Env: []string{
-			"HOME=" + b.broker.dir, "ERL_LIBS=" + filepath.Dir(installed[0]), "ERL_CRASH_DUMP_BYTES=0",
-			"EJABBERD_CONFIG_PATH=" + b.broker.path("ejabberd.yml"), "EJABBERD_LOG_PATH=" + b.broker.path("log"),
+			"HOME=" + b.broker.Dir, "ERL_LIBS=" + filepath.Dir(installed[0]), "ERL_CRASH_DUMP_BYTES=0",
+			"EJABBERD_CONFIG_PATH=" + b.broker.Path("ejabberd.yml"), "EJABBERD_LOG_PATH=" + b.broker.Path("log"),
 		},
 	})
-	try := append([]string{"netns", "exec", b.net.Namespace(b.broker.i), "mosquitto_pub", "-t", "anything", "-n"}, b.broker.login...)
-	lab.Eventually(b.t, "ejabberd answers", 3*time.Minute*slowness, func() error { return exec.Command("ip", try...).Run() })
+	try := append([]string{"netns", "exec", b.Net.Namespace(b.broker.Number), "mosquitto_pub", "-t", "anything", "-n"}, b.broker.Login...)
+	lab.Eventually(b.T, "ejabberd answers", 3*time.Minute*Slowness, func() error { return exec.Command("ip", try...).Run() })
 }
 
 // Raft, Home Assistant and the bridge use a broker that shares no code with Mosquitto, through a failover.
@@ -208,26 +208,26 @@ func TestBridgeAtEjabberd(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 3)
 	b.startEjabberd()
-	b.broker.write("password", "any")
-	for _, a := range b.agents {
-		a.env = append(a.env, b.broker.settings("mqtt")...)
-		a.env = append(a.env, "EDGERAFT_MQTT_USER=edgeraft", "EDGERAFT_MQTT_PASSWORD_FILE="+b.broker.path("password"),
-			"EDGERAFT_HOME_ASSISTANT=mqtt://"+b.net.Addr(b.broker.i))
+	b.broker.Write("password", "any")
+	for _, a := range b.Agents {
+		a.Env = append(a.Env, b.broker.Settings("mqtt")...)
+		a.Env = append(a.Env, "EDGERAFT_MQTT_USER=edgeraft", "EDGERAFT_MQTT_PASSWORD_FILE="+b.broker.Path("password"),
+			"EDGERAFT_HOME_ASSISTANT=mqtt://"+b.Net.Addr(b.broker.Number))
 	}
-	formOf(t, b.agents...)
-	first := b.awaitOnline(b.agents)
+	FormOf(t, b.Agents...)
+	first := b.awaitOnline(b.Agents)
 	commands := b.subscribe("commands")
 	keys := houseKeys(100)
-	first.changeAll(keys)
+	changeAll(first, keys)
 	b.ask("propose", "before", "1")
 	b.awaitTopics("online", keys)
-	b.broker.awaitHome(map[string]any{"cluster-problem": "OFF"})
+	awaitHome(b.broker, map[string]any{"cluster-problem": "OFF"})
 
-	first.proc.Kill()
+	first.Proc.Kill()
 	b.publish("kv/stray/deleted", "old", "-r")
 	b.publish("set/house/pump", "in the gap")
 	keys["house/pump"] = "in the gap"
-	second := b.awaitOnline(b.others(first))
+	second := b.awaitOnline(b.Others(first))
 	b.ask("delete/house/1", "x", "2")
 	delete(keys, "house/1")
 	b.ask("propose", "after", "3")
@@ -236,7 +236,7 @@ func TestBridgeAtEjabberd(t *testing.T) {
 		t.Errorf("the commands are %q", got)
 	}
 	b.awaitTopics("online", keys)
-	if got := second.bridgeStatus(); got.Requests != 3 || len(got.Refused) > 0 {
+	if got := bridgeStatus(second); got.Requests != 3 || len(got.Refused) > 0 {
 		t.Errorf("after three requests: %+v", got)
 	}
 }

@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
@@ -11,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
@@ -20,16 +18,16 @@ import (
 const redJS = "/opt/edgeraft-tests/node-red/node_modules/node-red/red.js"
 
 // startNodeRED runs the flow of docs/programs/bridge.md, and returns its output.
-func (b *bridged) startNodeRED() *collector {
-	b.t.Helper()
+func (b *bridged) startNodeRED() *Collector {
+	b.T.Helper()
 	if _, err := os.Stat(redJS); err != nil {
-		testenv.Skip(b.t, "Node-RED is not installed; run scripts/test-deps.sh")
+		testenv.Skip(b.T, "Node-RED is not installed; run scripts/test-deps.sh")
 	}
-	b.broker.write("flows.json", b.fromPage("json", 0))
-	var out collector
-	b.net.Start(b.broker.i, lab.Command{Name: "Node-RED", Args: []string{"node", redJS, "--userDir", b.broker.dir, "flows.json"}, Stdout: &out})
+	b.broker.Write("flows.json", b.fromPage("json", 0))
+	var out Collector
+	b.Net.Start(b.broker.Number, lab.Command{Name: "Node-RED", Args: []string{"node", redJS, "--userDir", b.broker.Dir, "flows.json"}, Stdout: &out})
 	// Node-RED reads thousands of files at its start, which can take over a minute beside the other tests.
-	lab.Eventually(b.t, "Node-RED starts", 5*time.Minute*slowness, func() error { return lacking(out.String(), "Started flows") })
+	lab.Eventually(b.T, "Node-RED starts", 5*time.Minute*Slowness, func() error { return Lacking(out.String(), "Started flows") })
 	b.awaitLine(&out, "Connected to broker")
 	return &out
 }
@@ -53,17 +51,17 @@ func TestBridgeOutlivesItsDevice(t *testing.T) {
 	b.ask("propose", "before", "")
 
 	// The first command is committed, and cannot reach the broker.
-	rest := b.others(first)
-	b.broker.proc.Pause()
-	rest[0].must("propose", "unpublished 1")
-	rest[0].must("propose", "unpublished 2")
-	b.net.Unplug(first.i, true)
-	first.proc.Kill()
-	b.broker.proc.Resume()
+	rest := b.Others(first)
+	b.broker.Proc.Pause()
+	rest[0].Must("propose", "unpublished 1")
+	rest[0].Must("propose", "unpublished 2")
+	b.Net.Unplug(first.Number, true)
+	first.Proc.Kill()
+	b.broker.Proc.Resume()
 	b.run("", "curl", "-fsS", "-d", "pump=in the gap", "localhost:1880/pump")
 	b.awaitLine(nodeRED, "[debug:pump] in the gap")
 	second := b.awaitOnline(rest)
-	second.must("put", "house/pump", "after")
+	second.Must("put", "house/pump", "after")
 	b.awaitLine(nodeRED, "[debug:pump] after")
 	b.ask("propose", "after", "")
 	b.awaitLine(commands, `"after"`)
@@ -73,64 +71,40 @@ func TestBridgeOutlivesItsDevice(t *testing.T) {
 
 	for _, a := range rest {
 		if a != second {
-			a.proc.Kill()
+			a.Proc.Kill()
 		}
 	}
 	b.awaitTopics("offline", map[string]string{"house/pump": "after"})
-}
-
-// commandsOf reads the messages at the topic commands as docs/reference/program-rules.md tells a client to.
-func commandsOf(t *testing.T, messages *collector) (values []string) {
-	t.Helper()
-	var last uint64
-	for _, line := range messages.lines() {
-		if strings.TrimSpace(line) == "ready" { // it may come twice: as a new message, and as a retained one
-			continue
-		}
-		var c api.BridgeCommand
-		if err := json.Unmarshal([]byte(line), &c); err != nil {
-			t.Fatalf("%s: %v", line, err)
-		}
-		if c.Index <= last {
-			continue
-		}
-		if c.Previous != last {
-			t.Errorf("%s follows index %d", line, last)
-		}
-		last = c.Index
-		values = append(values, *c.Value)
-	}
-	return values
 }
 
 // The broker comes back empty, and then from an old file, as after a failover with its data.
 func TestBridgeRepairsTheTopics(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 1)
-	appendTo(t, b.broker.path("conf"), "max_queued_messages 5000\npersistence true\npersistence_location "+b.broker.dir+"/\n")
+	AppendTo(t, b.broker.Path("conf"), "max_queued_messages 5000\npersistence true\npersistence_location "+b.broker.Dir+"/\n")
 	a := b.start()
 	keys := map[string]string{}
 	for i := range 3000 {
 		keys[fmt.Sprint("house/", i)] = "old"
 	}
-	a.changeAll(keys)
+	changeAll(a, keys)
 	b.awaitTopics("online", keys)
-	b.broker.proc.Kill()
-	b.broker.start()
+	b.broker.Proc.Kill()
+	b.broker.Start()
 	b.awaitTopics("online", keys)
 
-	b.broker.proc.Terminate(30 * time.Second) // it saves its file
-	b.broker.start()
+	b.broker.Proc.Terminate(30 * time.Second) // it saves its file
+	b.broker.Start()
 	for i := range 1500 {
 		keys[fmt.Sprint("house/", 2*i)] = ""
 	}
 	keys["house/1"] = "new"
 	keys["house/added"] = "new"
-	a.changeAll(keys)
+	changeAll(a, keys)
 	maps.DeleteFunc(keys, func(_, value string) bool { return value == "" })
 	b.awaitTopics("online", keys)
-	b.broker.proc.Kill()
-	b.broker.start()
+	b.broker.Proc.Kill()
+	b.broker.Start()
 	b.awaitTopics("online", keys)
 
 	b.publish("kv/house/1", "false", "-r")
@@ -144,22 +118,22 @@ func TestBridgeFollowsItsBroker(t *testing.T) {
 	t.Parallel()
 	const address = "10.77.0.50"
 	b := newBridged(t, 3, "EDGERAFT_BRIDGE_BROKER=mqtt://"+address)
-	b.broker.host = address
-	formOf(t, b.agents...)
-	leader := b.awaitLeader(b.agents)
-	runBroker := func(a *agent) *lab.Process {
-		args := a.commandLine("lock", "--ip", address+"/24", "mosquitto", "--", "mosquitto", "-c", b.broker.path("conf"))
-		return b.net.Start(a.i, lab.Command{Name: "the broker on " + a.name(), Args: args, Env: a.env})
+	b.broker.Host = address
+	FormOf(t, b.Agents...)
+	leader := b.AwaitLeader(b.Agents)
+	runBroker := func(a *Agent) *lab.Process {
+		args := a.CommandLine("lock", "--ip", address+"/24", "mosquitto", "--", "mosquitto", "-c", b.broker.Path("conf"))
+		return b.Net.Start(a.Number, lab.Command{Name: "the broker on " + a.Name(), Args: args, Env: a.Env})
 	}
 	first := runBroker(leader)
-	leader.changeAll(map[string]string{"house/pump": "ON", "house/lamp": "ON"})
+	changeAll(leader, map[string]string{"house/pump": "ON", "house/lamp": "ON"})
 	b.awaitTopics("online", map[string]string{"house/pump": "ON", "house/lamp": "ON"})
-	rest := b.others(leader)
+	rest := b.Others(leader)
 	runBroker(rest[0])
-	b.net.Unplug(leader.i, true)
+	b.Net.Unplug(leader.Number, true)
 	first.Kill()
-	leader.proc.Kill()
-	rest[1].changeAll(map[string]string{"house/pump": "OFF", "house/lamp": ""})
+	leader.Proc.Kill()
+	changeAll(rest[1], map[string]string{"house/pump": "OFF", "house/lamp": ""})
 	b.awaitTopics("online", map[string]string{"house/pump": "OFF"})
 	b.publish("set/house/lamp", "again", "-h", address)
 	b.awaitTopics("online", map[string]string{"house/pump": "OFF", "house/lamp": "again"})
@@ -170,11 +144,11 @@ func TestBridgeMovesToADeviceThatReachesTheBroker(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 3)
 	first := b.start()
-	rest := b.others(first)
-	for _, a := range []*agent{rest[0], first} {
-		b.run("", "ip", "route", "add", "blackhole", b.net.Addr(a.i))
+	rest := b.Others(first)
+	for _, a := range []*Agent{rest[0], first} {
+		b.run("", "ip", "route", "add", "blackhole", b.Net.Addr(a.Number))
 	}
-	first.must("put", "house/pump", "ON")
+	first.Must("put", "house/pump", "ON")
 	b.awaitOnline(rest[1:])
 	b.awaitTopics("online", map[string]string{"house/pump": "ON"})
 }
@@ -183,19 +157,19 @@ func TestBridgeMovesToADeviceThatReachesTheBroker(t *testing.T) {
 func TestBridgeReportsALaterRefusal(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 1, "EDGERAFT_BRIDGE_WRITE=house/,garden/")
-	b.broker.write("acl", "topic readwrite #\n")
-	appendTo(t, b.broker.path("conf"), "acl_file "+b.broker.path("acl")+"\n")
+	b.broker.Write("acl", "topic readwrite #\n")
+	AppendTo(t, b.broker.Path("conf"), "acl_file "+b.broker.Path("acl")+"\n")
 	a := b.start()
 	acl := "topic write #\n"
 	for _, readable := range []string{"bridge/#", "kv/#", "set/house/#", "delete/#", "propose"} {
 		acl += "topic read " + below + readable + "\n"
 	}
-	b.broker.write("acl", acl)
-	if err := syscall.Kill(b.broker.proc.PID(), syscall.SIGHUP); err != nil {
+	b.broker.Write("acl", acl)
+	if err := syscall.Kill(b.broker.Proc.PID(), syscall.SIGHUP); err != nil {
 		t.Fatal(err)
 	}
 	b.awaitTopics("offline", nil)
-	a.awaitFinding("bridge_failed", "read edgeraft/default/set/garden/")
+	a.AwaitFinding("bridge_failed", "read edgeraft/default/set/garden/")
 }
 
 func TestBridgeReportsRefusals(t *testing.T) {
@@ -213,21 +187,21 @@ func TestBridgeReportsRefusals(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := newBridged(t, 1)
-			a := b.agents[0]
-			formOf(t, a)
+			a := b.Agents[0]
+			FormOf(t, a)
 			value := strings.Repeat("x", 2000)
-			a.must("put", "house/pump", value)
+			a.Must("put", "house/pump", value)
 			if c.acl != "" {
-				b.broker.write("acl", others+c.acl)
-				c.conf = "acl_file " + b.broker.path("acl") + "\n"
+				b.broker.Write("acl", others+c.acl)
+				c.conf = "acl_file " + b.broker.Path("acl") + "\n"
 			}
-			appendTo(t, b.broker.path("conf"), c.conf)
-			b.broker.start()
-			a.awaitFinding("bridge_failed", c.want)
+			AppendTo(t, b.broker.Path("conf"), c.conf)
+			b.broker.Start()
+			a.AwaitFinding("bridge_failed", c.want)
 
 			b.restartWithACL("topic readwrite #\n")
 			b.awaitTopics("online", map[string]string{"house/pump": value})
-			if st, err := a.status(); err != nil || st.Answer.NeedsPerson() {
+			if st, err := a.Status(); err != nil || st.Answer.NeedsPerson() {
 				t.Errorf("after the repair: %+v, %v", st.Findings, err)
 			}
 		})
@@ -245,20 +219,20 @@ func TestBridgeReportsAHiddenPrefixWithoutKeys(t *testing.T) {
 			for _, readable := range []string{"bridge/#", "kv/house/#", "set/#", "delete/#", "propose"} {
 				acl += "topic read " + below + readable + "\n"
 			}
-			b.broker.write("acl", acl)
-			appendTo(t, b.broker.path("conf"), "acl_file "+b.broker.path("acl")+"\n")
-			a := b.agents[0]
-			formOf(t, a)
+			b.broker.Write("acl", acl)
+			AppendTo(t, b.broker.Path("conf"), "acl_file "+b.broker.Path("acl")+"\n")
+			a := b.Agents[0]
+			FormOf(t, a)
 			for key, value := range keys {
-				a.must("put", key, value)
+				a.Must("put", key, value)
 			}
-			b.broker.start()
+			b.broker.Start()
 			b.awaitBroker()
 			b.publish("kv/sensors/t", "1", "-r")
-			a.awaitFinding("bridge_failed", "read edgeraft/default/kv/sensors/")
+			a.AwaitFinding("bridge_failed", "read edgeraft/default/kv/sensors/")
 
-			b.broker.write("acl", "topic readwrite #\n")
-			if err := syscall.Kill(b.broker.proc.PID(), syscall.SIGHUP); err != nil {
+			b.broker.Write("acl", "topic readwrite #\n")
+			if err := syscall.Kill(b.broker.Proc.PID(), syscall.SIGHUP); err != nil {
 				t.Fatal(err)
 			}
 			b.awaitTopics("online", keys)
@@ -272,11 +246,11 @@ func TestBridgePublishesAProbedKeyOnce(t *testing.T) {
 	b := newBridged(t, 1, "EDGERAFT_BRIDGE_READ=house/pump,house/lamp")
 	a := b.start()
 	got := b.subscribe("kv/house/#")
-	a.must("put", "house/pump", "ON")
+	a.Must("put", "house/pump", "ON")
 	b.awaitLine(got, "ON")
 	b.publish("kv/house/lamp", "false", "-r") // its repair comes after a comparison of all keys
 	b.awaitTopics("online", map[string]string{"house/pump": "ON"})
-	a.must("put", "house/lamp", "last")
+	a.Must("put", "house/lamp", "last")
 	b.awaitLine(got, "last")
 	if strings.Count(got.String(), "ON") != 1 {
 		t.Errorf("a client has got %q", got.String())
@@ -287,17 +261,17 @@ func TestBridgePublishesAProbedKeyOnce(t *testing.T) {
 func TestOfflineBridgeSaysWhy(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 1)
-	a := b.agents[0]
-	formOf(t, a)
-	lab.Eventually(t, "status gives the reason", 60*time.Second*slowness, func() error {
-		if reason := a.bridgeStatus().Error; !strings.Contains(reason, "connection refused") {
+	a := b.Agents[0]
+	FormOf(t, a)
+	lab.Eventually(t, "status gives the reason", 60*time.Second*Slowness, func() error {
+		if reason := bridgeStatus(a).Error; !strings.Contains(reason, "connection refused") {
 			return fmt.Errorf("it gives %q", reason)
 		}
 		return nil
 	})
-	b.broker.start()
-	b.awaitOnline(b.agents)
-	if reason := a.bridgeStatus().Error; reason != "" {
+	b.broker.Start()
+	b.awaitOnline(b.Agents)
+	if reason := bridgeStatus(a).Error; reason != "" {
 		t.Errorf("the online bridge says %q", reason)
 	}
 }
@@ -305,66 +279,66 @@ func TestOfflineBridgeSaysWhy(t *testing.T) {
 func TestBridgeReportsALostCommand(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 1)
-	appendTo(t, b.broker.path("conf"), "max_packet_size 1000\n")
+	AppendTo(t, b.broker.Path("conf"), "max_packet_size 1000\n")
 	a := b.start()
-	a.must("propose", strings.Repeat("x", 2000))
-	a.awaitFinding("bridge_failed", "did not get the command", "too large")
+	a.Must("propose", strings.Repeat("x", 2000))
+	a.AwaitFinding("bridge_failed", "did not get the command", "too large")
 }
 
 // Mosquitto drops retained messages that do not fit into the socket and its queue.
 func TestBridgeReportsAPartialListing(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 1)
-	appendTo(t, b.broker.path("conf"), "max_queued_messages 10\n")
-	a := b.agents[0]
-	formOf(t, a)
+	AppendTo(t, b.broker.Path("conf"), "max_queued_messages 10\n")
+	a := b.Agents[0]
+	FormOf(t, a)
 	for i := range 100 {
-		a.changeAll(map[string]string{fmt.Sprint("house/", i): strings.Repeat("x", 60_000)})
+		changeAll(a, map[string]string{fmt.Sprint("house/", i): strings.Repeat("x", 60_000)})
 	}
-	b.net.Limit(a.i, 40)
-	b.broker.start()
-	a.awaitFinding("bridge_failed", "max_queued_messages")
+	b.Net.Limit(a.Number, 40)
+	b.broker.Start()
+	a.AwaitFinding("bridge_failed", "max_queued_messages")
 }
 
 // The broker has the topics of keys that were deleted in a gap, and lists only a few at a time.
 func TestBridgeClearsMoreThanOneListing(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 1)
-	appendTo(t, b.broker.path("conf"), "max_queued_messages 10\n")
-	b.broker.start()
+	AppendTo(t, b.broker.Path("conf"), "max_queued_messages 10\n")
+	b.broker.Start()
 	b.awaitBroker()
 	for i := range 50 {
 		b.publish(fmt.Sprint("kv/house/", i), strings.Repeat("x", 60_000), "-r")
 	}
-	b.net.Limit(b.agents[0].i, 40)
-	formOf(t, b.agents[0])
+	b.Net.Limit(b.Agents[0].Number, 40)
+	FormOf(t, b.Agents[0])
 	b.awaitTopics("online", map[string]string{})
 }
 
 func TestBridgeSettingsDiffer(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 3)
-	b.agents[1].env = append(b.agents[1].env, "EDGERAFT_BRIDGE_BROKER=mqtt://"+b.net.Addr(b.broker.i)+":1884")
-	b.agents[2].env = append(b.agents[2].env, "EDGERAFT_BRIDGE_WRITE=sensors/")
+	b.Agents[1].Env = append(b.Agents[1].Env, "EDGERAFT_BRIDGE_BROKER=mqtt://"+b.Net.Addr(b.broker.Number)+":1884")
+	b.Agents[2].Env = append(b.Agents[2].Env, "EDGERAFT_BRIDGE_WRITE=sensors/")
 	b.start()
-	b.agents[1].awaitFinding("bridge_differs", b.agents[0].name(), b.agents[1].name(), b.agents[2].name())
+	b.Agents[1].AwaitFinding("bridge_differs", b.Agents[0].Name(), b.Agents[1].Name(), b.Agents[2].Name())
 }
 
 // A second cluster with the default name must not clear the topics of the first one, or take its requests.
 func TestBridgeYieldsToAnotherCluster(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 2)
-	first, second := b.agents[0], b.agents[1]
-	b.broker.start()
-	formOf(t, first)
-	first.must("put", "house/pump", "ON")
+	first, second := b.Agents[0], b.Agents[1]
+	b.broker.Start()
+	FormOf(t, first)
+	first.Must("put", "house/pump", "ON")
 	b.awaitTopics("online", map[string]string{"house/pump": "ON"})
 	state := b.subscribe("bridge")
-	formOf(t, second)
-	second.awaitFinding("bridge_failed", "another cluster")
+	FormOf(t, second)
+	second.AwaitFinding("bridge_failed", "another cluster")
 	b.ask("set/house/lamp", "ON", "")
 	b.awaitTopics("online", map[string]string{"house/pump": "ON", "house/lamp": "ON"})
-	if got := second.bridgeStatus().Requests; got != 0 || strings.Contains(state.String(), "offline") {
+	if got := bridgeStatus(second).Requests; got != 0 || strings.Contains(state.String(), "offline") {
 		t.Errorf("the second cluster got %d requests, and the bridge was %q", got, state.String())
 	}
 }

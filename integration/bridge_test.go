@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,18 +19,18 @@ func TestBridgeSharesOnlyItsPrefixes(t *testing.T) {
 	b := newBridged(t, 1, "EDGERAFT_BRIDGE_READ=house/,sensors/,e,.", "EDGERAFT_BRIDGE_WRITE=house/,e,.")
 	a := b.start()
 	deep := "house" + strings.Repeat("/", 250)
-	a.changeAll(map[string]string{
+	changeAll(a, map[string]string{
 		"sensors/door": "open", "secret": "1", "edgeraft/demoted/x": "1", ".edgeraft/x": "1",
 		"house/a+b #1 50%\n\uFFFE": "odd", deep: "deep",
 	})
 	b.publish("set/house/%23", "hash")
-	a.must("put", "--ttl", "1ms", "house/brief", "1")
+	a.Must("put", "--ttl", "1ms", "house/brief", "1")
 	b.awaitTopics("online", map[string]string{
 		"sensors/door": "open", "house/%23": "hash",
 		"house" + strings.Repeat("/", 100) + strings.Repeat("%2F", 150): "deep",
 		"house/a%2Bb": "%231 50%25%0A%EF%BF%BE odd", // retained splits at the first space
 	})
-	if got := a.must("get", "house/#"); got != "hash" {
+	if got := a.Must("get", "house/#"); got != "hash" {
 		t.Errorf("house/# is %q", got)
 	}
 	for topic, code := range map[string]string{
@@ -43,8 +42,8 @@ func TestBridgeSharesOnlyItsPrefixes(t *testing.T) {
 			t.Errorf("%s: %s, want %s", topic, got, code)
 		}
 	}
-	a.awaitFinding("bridge_refused")
-	if got := a.must("status"); !strings.Contains(got, "Bridge: online") {
+	a.AwaitFinding("bridge_refused")
+	if got := a.Must("status"); !strings.Contains(got, "Bridge: online") {
 		t.Errorf("the status is %s", got)
 	}
 }
@@ -54,7 +53,7 @@ func TestBridgeRequestsTakeEffectOnce(t *testing.T) {
 	b := newBridged(t, 1)
 	a := b.start()
 	first := b.ask("set/house/pump", "ON", "one")
-	a.must("put", "house/pump", "later")
+	a.Must("put", "house/pump", "later")
 	if again := b.ask("set/house/pump", "ON", "one"); again != first || !strings.HasPrefix(first, `{"index":`) {
 		t.Errorf("the responses are %s and %s", first, again)
 	}
@@ -64,24 +63,24 @@ func TestBridgeRequestsTakeEffectOnce(t *testing.T) {
 
 	// Another client counts its requests from the same number.
 	b.run("", "mosquitto_rr", "-q", "1", "-t", below+"set/house/pump", "-m", "ON", "-e", "replies/other", "-D", "publish", "correlation-data", "one")
-	if got := a.must("get", "house/pump"); got != "ON" {
+	if got := a.Must("get", "house/pump"); got != "ON" {
 		t.Errorf("after the request of another client, the key is %q", got)
 	}
-	a.must("put", "house/pump", "later")
+	a.Must("put", "house/pump", "later")
 
 	b.publish("set/house/valve", "retained", "-r")
 	b.publish("delete/house/lamp", "retained", "-r")
 	b.awaitTopics("online", map[string]string{"house/pump": "later", "house/valve": "retained"})
 	want := map[string]string{"house/pump": "later", "house/valve": "later", "house/lamp": "later"}
-	a.changeAll(want)
-	a.proc.Kill()
-	a.start()
-	b.awaitOnline(b.agents)
+	changeAll(a, want)
+	a.Proc.Kill()
+	a.Start()
+	b.awaitOnline(b.Agents)
 	b.publish("set/house/valve", "", "-r") // clears the retained requests
 	b.publish("delete/house/lamp", "", "-r")
 	b.ask("propose", "after all of them", "")
 	b.awaitTopics("online", want)
-	if got := a.bridgeStatus().Requests; got != 1 {
+	if got := bridgeStatus(a).Requests; got != 1 {
 		t.Errorf("%d requests since the restart", got)
 	}
 }
@@ -95,10 +94,10 @@ func TestBridgeCountsFloodsAndLargeMessages(t *testing.T) {
 		b.run(strings.Repeat("x", size), "mosquitto_pub", "-q", "1", "-t", below+"set/house/large", "-s")
 	}
 	b.ask("propose", "after the large ones", "")
-	if got := a.must("get", "house/large"); got != strings.Repeat("x", limit) {
+	if got := a.Must("get", "house/large"); got != strings.Repeat("x", limit) {
 		t.Errorf("the value has %d bytes: %.10s", len(got), got)
 	}
-	if got := a.bridgeStatus().Refused; got[api.CodeTooLarge] != 2 {
+	if got := bridgeStatus(a).Refused; got[api.CodeTooLarge] != 2 {
 		t.Errorf("the bridge has refused %v", got)
 	}
 
@@ -114,15 +113,15 @@ func TestBridgeCountsFloodsAndLargeMessages(t *testing.T) {
 
 	const flood = 20_000
 	b.run(strings.Repeat("x\n", flood), "mosquitto_pub", "-t", below+"set/house/flood", "-l")
-	lab.Eventually(t, "the flood is counted", 60*time.Second*slowness, func() error {
-		if now := a.bridgeStatus(); now.Refused[api.CodeTooMany] < 500 { // the broker drops some, too
+	lab.Eventually(t, "the flood is counted", 60*time.Second*Slowness, func() error {
+		if now := bridgeStatus(a); now.Refused[api.CodeTooMany] < 500 { // the broker drops some, too
 			return fmt.Errorf("%+v", now)
 		}
 		return nil
 	})
-	lab.Eventually(t, "the bridge takes requests again", 60*time.Second*slowness, func() error {
+	lab.Eventually(t, "the bridge takes requests again", 60*time.Second*Slowness, func() error {
 		b.publish("set/house/flood", "over")
-		if got := a.must("get", "house/flood"); got != "over" {
+		if got := a.Must("get", "house/flood"); got != "over" {
 			return fmt.Errorf("the key is %q", got)
 		}
 		return nil
@@ -134,17 +133,17 @@ func TestBridgeCountsFloodsAndLargeMessages(t *testing.T) {
 func TestBridgeDelaysABurst(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 1)
-	appendTo(t, b.broker.path("conf"), "max_queued_messages 10000\nlog_type debug\nlog_dest file "+b.broker.path("log")+"\n")
+	AppendTo(t, b.broker.Path("conf"), "max_queued_messages 10000\nlog_type debug\nlog_dest file "+b.broker.Path("log")+"\n")
 	a := b.start()
 	var sent uint64
 	burst := func(requests int) {
 		b.run(strings.Repeat("x\n", requests), "mosquitto_pub", "-q", "1", "-t", below+"set/house/burst", "-l")
 		sent += uint64(requests)
-		lab.Eventually(t, "all requests are acknowledged", 3*time.Minute*slowness, func() error {
-			log, err := os.ReadFile(b.broker.path("log"))
+		lab.Eventually(t, "all requests are acknowledged", 3*time.Minute*Slowness, func() error {
+			log, err := os.ReadFile(b.broker.Path("log"))
 			delivered := len(toBridge.FindAll(log, -1))
 			acknowledged := bytes.Count(log, []byte("Received PUBACK from edgeraft-bridge"))
-			if now := a.bridgeStatus(); now.Requests != sent || acknowledged != delivered {
+			if now := bridgeStatus(a); now.Requests != sent || acknowledged != delivered {
 				return fmt.Errorf("%d of %d; %+v", acknowledged, delivered, now)
 			}
 			return err
@@ -152,7 +151,7 @@ func TestBridgeDelaysABurst(t *testing.T) {
 	}
 	burst(900)
 	burst(900)
-	if got := a.bridgeStatus(); len(got.Refused) > 0 {
+	if got := bridgeStatus(a); len(got.Refused) > 0 {
 		t.Errorf("after %d requests: %+v", sent, got)
 	}
 	burst(1500)
@@ -166,8 +165,8 @@ func TestBridgePage(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 1, "EDGERAFT_MQTT_USER=edgeraft")
 	a := b.start()
-	var shown collector
-	b.net.Start(b.broker.i, lab.Command{Name: "the first example", Args: []string{"sh", "-c", b.fromPage("sh", 0) + "wait"}, Stdout: &shown})
+	var shown Collector
+	b.Net.Start(b.broker.Number, lab.Command{Name: "the first example", Args: []string{"sh", "-c", b.fromPage("sh", 0) + "wait"}, Stdout: &shown})
 	b.awaitLine(&shown, below+"kv/house/pump ON")
 	if got := b.run("", "sh", "-c", b.fromPage("sh", 1)); !strings.HasPrefix(got, `{"index":`) {
 		t.Errorf("the response is %s", got)
@@ -176,26 +175,9 @@ func TestBridgePage(t *testing.T) {
 
 	b.restartWithACL(b.fromPage("", 0))
 	got := b.run("", "mosquitto_sub", "-u", "pump", "-t", below+"kv/house/pump", "-C", "1")
-	b.awaitOnline(b.agents)
+	b.awaitOnline(b.Agents)
 	b.run("", "mosquitto_rr", "-u", "pump", "-t", below+"set/house/pump", "-m", "allowed", "-e", below+"reply/pump")
-	if now := a.must("get", "house/pump"); got != "OFF" || now != "allowed" {
+	if now := a.Must("get", "house/pump"); got != "OFF" || now != "allowed" {
 		t.Errorf("the user pump has read %q and set %q", got, now)
 	}
-}
-
-// restartWithACL restarts the broker, and waits until it answers. It takes the user names without a password.
-func (b *bridged) restartWithACL(acl string) {
-	b.t.Helper()
-	b.broker.proc.Kill()
-	b.broker.write("acl", acl)
-	b.broker.write("conf", "user root\nlistener 1883\nallow_anonymous true\nacl_file "+b.broker.path("acl")+"\n")
-	b.broker.start()
-	b.awaitBroker()
-}
-
-func (b *bridged) awaitBroker() {
-	b.t.Helper()
-	lab.Eventually(b.t, "the broker answers", 30*time.Second*slowness, func() error {
-		return exec.Command("ip", "netns", "exec", b.net.Namespace(b.broker.i), "mosquitto_pub", "-t", "anything", "-n").Run()
-	})
 }

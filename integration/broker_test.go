@@ -20,84 +20,84 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-// broker is a Mosquitto broker on one device of the network. Its files outlive its process.
-type broker struct {
-	t      testing.TB
-	net    *lab.Network
-	i      int
-	dir    string
+// Broker is a Mosquitto broker on one device of the network. Its files outlive its process.
+type Broker struct {
+	T      testing.TB
+	Net    *lab.Network
+	Number int
+	Dir    string
 	secure bool
-	host   string   // at which clients on device i reach it; "": that device
-	login  []string // the options with which clients log in
-	proc   *lab.Process
+	Host   string   // at which clients on device i reach it; "": that device
+	Login  []string // the options with which clients log in
+	Proc   *lab.Process
 
 	caKey     *ecdsa.PrivateKey // for a secure broker
 	authority *x509.Certificate
 }
 
-// brokerPassword is the password of the user edgeraft.
-const brokerPassword = "tell nobody"
+// BrokerPassword is the password of the user edgeraft.
+const BrokerPassword = "tell nobody"
 
-// newBroker prepares a broker on device i. A secure broker has TLS, a password, and the access
+// NewBroker prepares a broker on device i. A secure broker has TLS, a password, and the access
 // control list from docs/operate/mqtt.md.
-func newBroker(t testing.TB, net *lab.Network, i int, secure bool) *broker {
+func NewBroker(t testing.TB, net *lab.Network, i int, secure bool) *Broker {
 	t.Helper()
 	lab.NeedCommand(t, "mosquitto", "mosquitto")
-	b := &broker{t: t, net: net, i: i, dir: t.TempDir(), secure: secure}
+	b := &Broker{T: t, Net: net, Number: i, Dir: t.TempDir(), secure: secure}
 	conf := []string{"user root", "persistence false", "set_tcp_nodelay true", "sys_interval 1", "listener " + b.port()}
 	if secure {
-		b.certify()
-		b.write("acl", aclOfDocs(t))
-		b.write("passwd", "edgeraft:"+brokerPassword+"\n")
-		if out, err := exec.Command("mosquitto_passwd", "-U", b.path("passwd")).CombinedOutput(); err != nil {
+		b.Certify()
+		b.Write("acl", ACLOfDocs(t))
+		b.Write("passwd", "edgeraft:"+BrokerPassword+"\n")
+		if out, err := exec.Command("mosquitto_passwd", "-U", b.Path("passwd")).CombinedOutput(); err != nil {
 			t.Fatalf("mosquitto_passwd: %v: %s", err, out)
 		}
-		conf = append(conf, "allow_anonymous false", "password_file "+b.path("passwd"), "acl_file "+b.path("acl"),
-			"cafile "+b.path("ca.pem"), "certfile "+b.path("broker.pem"), "keyfile "+b.path("broker.key"))
+		conf = append(conf, "allow_anonymous false", "password_file "+b.Path("passwd"), "acl_file "+b.Path("acl"),
+			"cafile "+b.Path("ca.pem"), "certfile "+b.Path("broker.pem"), "keyfile "+b.Path("broker.key"))
 	} else {
 		conf = append(conf, "allow_anonymous true")
 	}
-	b.write("conf", strings.Join(conf, "\n")+"\n")
+	b.Write("conf", strings.Join(conf, "\n")+"\n")
 	return b
 }
 
-func (b *broker) port() string {
+func (b *Broker) port() string {
 	if b.secure {
 		return "8883"
 	}
 	return "1883"
 }
 
-func (b *broker) path(name string) string { return filepath.Join(b.dir, name) }
+func (b *Broker) Path(name string) string { return filepath.Join(b.Dir, name) }
 
-func (b *broker) write(name, text string) {
-	b.t.Helper()
-	if err := os.WriteFile(b.path(name), []byte(text), 0o600); err != nil {
-		b.t.Fatal(err)
+func (b *Broker) Write(name, text string) {
+	b.T.Helper()
+	if err := os.WriteFile(b.Path(name), []byte(text), 0o600); err != nil {
+		b.T.Fatal(err)
 	}
 }
 
-// start runs the broker until the test kills it or ends.
-func (b *broker) start() {
-	b.t.Helper()
-	b.proc = b.net.Start(b.i, lab.Command{Name: "the broker", Args: []string{"mosquitto", "-c", b.path("conf")}})
+// Start runs the broker until the test kills it or ends.
+func (b *Broker) Start() {
+	b.T.Helper()
+	b.Proc = b.Net.Start(b.Number, lab.Command{Name: "the broker", Args: []string{"mosquitto", "-c", b.Path("conf")}})
 }
 
-// settings returns the settings of an agent that uses the broker with the given transports.
-func (b *broker) settings(transports string) []string {
-	b.t.Helper()
+// Settings returns the settings of an agent that uses the broker with the given transports.
+func (b *Broker) Settings(transports string) []string {
+	b.T.Helper()
 	scheme := "mqtt"
 	set := []string{"EDGERAFT_TRANSPORTS=" + transports}
 	if b.secure {
 		scheme = "mqtts"
-		b.write("password", brokerPassword+"\n")
-		set = append(set, "EDGERAFT_MQTT_USER=edgeraft", "EDGERAFT_MQTT_PASSWORD_FILE="+b.path("password"), "EDGERAFT_MQTT_CA_FILE="+b.path("ca.pem"))
+		b.Write("password", BrokerPassword+"\n")
+		set = append(set, "EDGERAFT_MQTT_USER=edgeraft", "EDGERAFT_MQTT_PASSWORD_FILE="+b.Path("password"), "EDGERAFT_MQTT_CA_FILE="+b.Path("ca.pem"))
 	}
-	return append(set, fmt.Sprintf("EDGERAFT_MQTT_BROKERS=%s://%s:%s", scheme, b.net.Addr(b.i), b.port()))
+	return append(set, fmt.Sprintf("EDGERAFT_MQTT_BROKERS=%s://%s:%s", scheme, b.Net.Addr(b.Number), b.port()))
 }
 
-// aclOfDocs returns the access control list from the documentation.
-func aclOfDocs(t testing.TB) string {
+// ACLOfDocs returns the access control list from the documentation.
+func ACLOfDocs(t testing.TB) string {
 	t.Helper()
 	text, err := os.ReadFile("../docs/operate/mqtt.md")
 	if err != nil {
@@ -111,48 +111,48 @@ func aclOfDocs(t testing.TB) string {
 	return "# " + acl
 }
 
-// certify creates a certificate authority and the broker's certificate.
-func (b *broker) certify() {
-	b.t.Helper()
+// Certify creates a certificate authority and the broker's certificate.
+func (b *Broker) Certify() {
+	b.T.Helper()
 	authority := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "test authority"}, IsCA: true, BasicConstraintsValid: true,
 		NotBefore: time.Now().AddDate(-1, 0, 0), NotAfter: time.Now().Add(30 * 24 * time.Hour), KeyUsage: x509.KeyUsageCertSign,
 	}
 	leaf := &x509.Certificate{
-		SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: "broker"}, IPAddresses: []net.IP{net.ParseIP(b.net.Addr(b.i))},
+		SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: "broker"}, IPAddresses: []net.IP{net.ParseIP(b.Net.Addr(b.Number))},
 		NotBefore: authority.NotBefore, NotAfter: authority.NotAfter, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
-	caKey, key := newKey(b.t), newKey(b.t)
-	b.pem("ca.pem", "CERTIFICATE", sign(b.t, authority, authority, caKey, caKey))
-	b.pem("broker.pem", "CERTIFICATE", sign(b.t, leaf, authority, key, caKey))
+	caKey, key := newKey(b.T), newKey(b.T)
+	b.pem("ca.pem", "CERTIFICATE", sign(b.T, authority, authority, caKey, caKey))
+	b.pem("broker.pem", "CERTIFICATE", sign(b.T, leaf, authority, key, caKey))
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		b.t.Fatal(err)
+		b.T.Fatal(err)
 	}
 	b.pem("broker.key", "PRIVATE KEY", der)
 	b.caKey, b.authority = caKey, authority
 }
 
-// clientCert creates a certificate for devices and returns the files of the certificate and its
+// ClientCert creates a certificate for devices and returns the files of the certificate and its
 // key. If known is false, another authority signs the certificate.
-func (b *broker) clientCert(name string, known bool) (cert, key string) {
-	b.t.Helper()
+func (b *Broker) ClientCert(name string, known bool) (cert, key string) {
+	b.T.Helper()
 	leaf := &x509.Certificate{
 		SerialNumber: big.NewInt(3), Subject: pkix.Name{CommonName: name}, NotBefore: b.authority.NotBefore, NotAfter: b.authority.NotAfter,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}
-	own := newKey(b.t)
+	own := newKey(b.T)
 	by := b.caKey
 	if !known {
-		by = newKey(b.t)
+		by = newKey(b.T)
 	}
-	b.pem(name+".pem", "CERTIFICATE", sign(b.t, leaf, b.authority, own, by))
+	b.pem(name+".pem", "CERTIFICATE", sign(b.T, leaf, b.authority, own, by))
 	der, err := x509.MarshalPKCS8PrivateKey(own)
 	if err != nil {
-		b.t.Fatal(err)
+		b.T.Fatal(err)
 	}
 	b.pem(name+".key", "PRIVATE KEY", der)
-	return b.path(name + ".pem"), b.path(name + ".key")
+	return b.Path(name + ".pem"), b.Path(name + ".key")
 }
 
 func newKey(t testing.TB) *ecdsa.PrivateKey {
@@ -173,6 +173,6 @@ func sign(t testing.TB, c, by *x509.Certificate, key, byKey *ecdsa.PrivateKey) [
 	return der
 }
 
-func (b *broker) pem(name, kind string, der []byte) {
-	b.write(name, string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})))
+func (b *Broker) pem(name, kind string, der []byte) {
+	b.Write(name, string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})))
 }

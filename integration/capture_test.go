@@ -20,33 +20,33 @@ import (
 // changes. The frames contain no secret. mDNS contains only the cluster's name, IDs and addresses.
 func TestCaptureShowsNothing(t *testing.T) {
 	t.Parallel()
-	needMulticast(t)
+	NeedMulticast(t)
 	const clusterName = "glasshouse-nine"
 	net := lab.New(t, 3)
 	file := filepath.Join(t.TempDir(), "frames")
 	p := net.StartOnSwitch(lab.Command{Name: "the eavesdropper", Args: []string{os.Args[0], "frames", file},
-		Env: []string{envRole + "=" + roleNeighbour}})
-	c := &cluster{t: t, net: net}
+		Env: []string{EnvRole + "=" + roleNeighbour}})
+	c := &Cluster{T: t, Net: net}
 	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1, "EDGERAFT_CLUSTER="+clusterName))
+		c.Agents = append(c.Agents, NewAgent(t, net, i+1, "EDGERAFT_CLUSTER="+clusterName))
 	}
-	c.form()
+	c.Form()
 	secrets := []string{"device-1", "device-2", "device-3", "tulip-key", "orchid-value", "peony-command"}
-	for i, a := range c.agents {
-		a.must("put", fmt.Sprint("tulip-key-", i), strings.Repeat("orchid-value ", 200))
-		a.must("propose", "peony-command")
+	for i, a := range c.Agents {
+		a.Must("put", fmt.Sprint("tulip-key-", i), strings.Repeat("orchid-value ", 200))
+		a.Must("propose", "peony-command")
 	}
-	leader := c.awaitLeader(c.agents)
-	leader.proc.Kill()
-	c.awaitLeader(c.others(leader))
-	leader.start()
-	c.awaitMembers()
-	key, err := os.ReadFile(filepath.Join(leader.dir, "cluster.key"))
+	leader := c.AwaitLeader(c.Agents)
+	leader.Proc.Kill()
+	c.AwaitLeader(c.Others(leader))
+	leader.Start()
+	c.AwaitMembers()
+	key, err := os.ReadFile(filepath.Join(leader.Dir, "cluster.key"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	secrets = append(secrets, strings.TrimSpace(string(key)), strings.ReplaceAll(strings.TrimSpace(string(key)), "-", "")[3:])
-	st, err := leader.status()
+	st, err := leader.Status()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,20 +26,20 @@ func TestThousandWaitingClients(t *testing.T) {
 	t.Parallel()
 	const clients = 1000
 	net := lab.New(t, 3)
-	c := &cluster{t: t, net: net, agents: []*agent{newAgent(t, net, 1), newAgent(t, net, 2), newAgent(t, net, 3)}}
-	c.form()
-	one, others := c.agents[0], c.agents[1:]
-	one.must("put", "door", "open")
+	c := &Cluster{T: t, Net: net, Agents: []*Agent{NewAgent(t, net, 1), NewAgent(t, net, 2), NewAgent(t, net, 3)}}
+	c.Form()
+	one, others := c.Agents[0], c.Agents[1:]
+	one.Must("put", "door", "open")
 	for _, a := range others {
-		a.proc.Kill()
+		a.Proc.Kill()
 	}
-	lab.Eventually(t, "device-1 knows no leader", 30*time.Second*slowness, func() error {
-		if st, err := one.status(); err != nil || st.Cluster.Leader != "" {
+	lab.Eventually(t, "device-1 knows no leader", 30*time.Second*Slowness, func() error {
+		if st, err := one.Status(); err != nil || st.Cluster.Leader != "" {
 			return fmt.Errorf("it follows %q, %w", st.Cluster.Leader, err)
 		}
 		return nil
 	})
-	peak := func() int64 { return lab.Numbers(t, fmt.Sprintf("/proc/%d/status", one.proc.PID()))["VmHWM"][0] << 10 }
+	peak := func() int64 { return lab.Numbers(t, fmt.Sprintf("/proc/%d/status", one.Proc.PID()))["VmHWM"][0] << 10 }
 	before := peak()
 	waiting := make([]*waitingClient, clients)
 	ended := make(chan error, clients)
@@ -51,7 +51,7 @@ func TestThousandWaitingClients(t *testing.T) {
 		}[i%3]
 		waiting[i] = dialWaiting(t, one, request)
 	}
-	lab.Eventually(t, "the agent has read all requests", 30*time.Second*slowness, func() error {
+	lab.Eventually(t, "the agent has read all requests", 30*time.Second*Slowness, func() error {
 		for i, w := range waiting {
 			if err := w.taken(); err != nil {
 				return fmt.Errorf("client %d: %w", i, err)
@@ -59,7 +59,7 @@ func TestThousandWaitingClients(t *testing.T) {
 		}
 		return nil
 	})
-	if _, err := one.status(); err != nil {
+	if _, err := one.Status(); err != nil {
 		t.Errorf("the status while %d clients wait: %v", clients, err)
 	}
 	each := (peak() - before) / clients
@@ -71,7 +71,7 @@ func TestThousandWaitingClients(t *testing.T) {
 		go func() { ended <- w.finish() }()
 	}
 	for _, a := range others {
-		a.start()
+		a.Start()
 	}
 	for range waiting {
 		if err := <-ended; err != nil {
@@ -86,9 +86,9 @@ type waitingClient struct {
 	request string
 }
 
-func dialWaiting(t *testing.T, a *agent, request string) *waitingClient {
+func dialWaiting(t *testing.T, a *Agent, request string) *waitingClient {
 	t.Helper()
-	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: filepath.Join(a.dir, "s"), Net: "unix"})
+	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: filepath.Join(a.Dir, "s"), Net: "unix"})
 	if err != nil {
 		t.Fatal(err)
 	}

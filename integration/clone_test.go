@@ -13,23 +13,23 @@ import (
 func TestCloneDoesNotOverlapItsOriginal(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 4)
-	agents := withKey(t, net, 4, append(peersOf(4), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)
-	c := &cluster{t: t, net: net, agents: agents[:3]}
-	for _, a := range c.agents {
-		a.start()
+	agents := WithKey(t, net, 4, append(PeersOf(4), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)
+	c := &Cluster{T: t, Net: net, Agents: agents[:3]}
+	for _, a := range c.Agents {
+		a.Start()
 	}
-	c.awaitMembers()
+	c.AwaitMembers()
 	original, clone := agents[0], agents[3]
 	runs := filepath.Join(t.TempDir(), "runs")
 	line := []string{"lock", "app", "--", "sh", "-c",
 		`trap "" TERM; exec 9>> "$0"; if flock -n 9; then echo alone; else echo overlap; fi >&9; exec sleep 1000`, runs}
-	original.run(line...)
-	awaitText(t, runs, "alone\n")
-	if out, err := exec.Command("cp", "-a", filepath.Join(original.dir, "data"), clone.dir).CombinedOutput(); err != nil {
+	original.Run(line...)
+	AwaitText(t, runs, "alone\n")
+	if out, err := exec.Command("cp", "-a", filepath.Join(original.Dir, "data"), clone.Dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	clone.env = append(clone.env, "BOOT_ID=another")
-	clone.start()
-	clone.run(line...)
-	awaitText(t, runs, "alone\nalone\n")
+	clone.Env = append(clone.Env, "BOOT_ID=another")
+	clone.Start()
+	clone.Run(line...)
+	AwaitText(t, runs, "alone\nalone\n")
 }

@@ -21,28 +21,28 @@ type archivist struct {
 	env []string
 }
 
-func archivistOn(t *testing.T, a *agent, data string) archivist {
+func archivistOn(t *testing.T, a *Agent, data string) archivist {
 	dir := t.TempDir()
-	writeProgram(t, dir+"/edgeraft", "#!/bin/sh\nexec "+strings.Join(program, " ")+` "$@"`)
-	return archivist{t, dir, append([]string{"PATH=" + dir + ":" + os.Getenv("PATH") + ":/usr/sbin", "DATA=" + data}, a.env...)}
+	WriteProgram(t, dir+"/edgeraft", "#!/bin/sh\nexec "+strings.Join(Program, " ")+` "$@"`)
+	return archivist{t, dir, append([]string{"PATH=" + dir + ":" + os.Getenv("PATH") + ":/usr/sbin", "DATA=" + data}, a.Env...)}
 }
 
 // newArchivist starts "notes" without a standby, on the files that a script makes. Its disk has 256 MiB.
 func newArchivist(t *testing.T, script string) archivist {
-	c := newFolders(t, 1)
-	a := c.agents[0]
+	c := NewFolders(t, 1)
+	a := c.Agents[0]
 	data := lab.NewCard(t, t.TempDir(), 256).Dir + "/data"
 	user := archivistOn(t, a, data)
 	user.types("mkdir $DATA; cd $DATA; " + script)
-	a.run("lock", "--restart", "--data", data, "notes", "--", "sleep", "1000")
-	c.awaitHolder("notes", 0, a)
+	a.Run("lock", "--restart", "--data", data, "notes", "--", "sleep", "1000")
+	awaitHolder(c, "notes", 0, a)
 	return user
 }
 
 // types runs a script that must succeed, and print all of these texts. In it, `fails` expects a failure.
 func (a archivist) types(script string, texts ...string) {
 	a.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute*slowness)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute*Slowness)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", "-eo", "pipefail", "-c", `umask 022; fails() { ! "$@"; }; `+script)
 	cmd.Dir = a.dir
@@ -53,7 +53,7 @@ func (a archivist) types(script string, texts ...string) {
 		a.t.Fatalf("%s: %v: %s", script, err, out)
 	}
 	for _, text := range texts {
-		if err := lacking(string(out), text); err != nil {
+		if err := Lacking(string(out), text); err != nil {
 			a.t.Errorf("%s: %v", script, err)
 		}
 	}
@@ -146,10 +146,10 @@ func TestImportBeyondTheMemoryIsRefused(t *testing.T) {
 	t.Parallel()
 	memory := lab.NewMemory(t)
 	memory.Limit(96)
-	c := newFolders(t, 1)
-	a := c.agents[0]
-	c.net.Start(a.i, lab.Command{Name: "the notes", Env: a.env, Memory: memory, Args: a.commandLine("lock", "--data", c.dirs[a], "notes", "--", "sleep", "1000")})
-	c.awaitHolder("notes", 0, a)
+	c := NewFolders(t, 1)
+	a := c.Agents[0]
+	c.Net.Start(a.Number, lab.Command{Name: "the notes", Env: a.Env, Memory: memory, Args: a.CommandLine("lock", "--data", c.Dirs[a], "notes", "--", "sleep", "1000")})
+	awaitHolder(c, "notes", 0, a)
 	var archive bytes.Buffer
 	w := tar.NewWriter(&archive)
 	for i := range 100_000 {
@@ -160,7 +160,7 @@ func TestImportBeyondTheMemoryIsRefused(t *testing.T) {
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
-	out, err := a.cli(archive.String(), "data", "import", "--yes", "notes", "-")
+	out, err := a.CLI(archive.String(), "data", "import", "--yes", "notes", "-")
 	if out != "" || !strings.Contains(fmt.Sprint(err), "of memory is too little") {
 		t.Errorf("%s%v", out, err)
 	}
@@ -169,7 +169,7 @@ func TestImportBeyondTheMemoryIsRefused(t *testing.T) {
 func TestArchivesWithAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	c := newMissedWrite(t)
-	user := archivistOn(t, c.holder, c.dirs[c.holder])
+	user := archivistOn(t, c.holder, c.Dirs[c.holder])
 	user.types("edgeraft data export notes t.tgz")
 	user.unpacksToData("t.tgz")
 	user.types("echo changed >$DATA/db; edgeraft data import --yes notes t.tgz; cat $DATA/db", "earlier release", "stale")

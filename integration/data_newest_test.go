@@ -14,58 +14,58 @@ import (
 )
 
 // notes is a cluster whose program does nothing, so that the test writes its files. The first device runs it.
-type notes struct{ *folders }
+type notes struct{ *Folders }
 
 func newNotes(t *testing.T, keepers int, flags ...string) notes {
-	c := notes{newFolders(t, 3)}
-	c.args = func(a *agent) []string {
-		return slices.Concat([]string{"lock", "--restart", "--ttl", "5s", "--data", c.dirs[a]}, flags, []string{"notes", "--", "sleep", "1000"})
+	c := notes{NewFolders(t, 3)}
+	c.Args = func(a *Agent) []string {
+		return slices.Concat([]string{"lock", "--restart", "--ttl", "5s", "--data", c.Dirs[a]}, flags, []string{"notes", "--", "sleep", "1000"})
 	}
-	c.write(c.agents[0], "first")
-	for i, a := range c.agents[:keepers] {
-		c.run(a)
-		c.awaitHolder("notes", 0, c.agents[:i+1]...)
+	c.write(c.Agents[0], "first")
+	for i, a := range c.Agents[:keepers] {
+		runSync(c.Folders, a)
+		awaitHolder(c.Folders, "notes", 0, c.Agents[:i+1]...)
 	}
 	return c
 }
 
-func (c notes) write(a *agent, text string) {
-	c.t.Helper()
-	if err := os.WriteFile(c.dirs[a]+"/list", []byte(text), 0o644); err != nil {
-		c.t.Fatal(err)
+func (c notes) write(a *Agent, text string) {
+	c.T.Helper()
+	if err := os.WriteFile(c.Dirs[a]+"/list", []byte(text), 0o644); err != nil {
+		c.T.Fatal(err)
 	}
 }
 
-func (c notes) powerOff(a *agent) {
-	a.proc.Kill()
-	c.proc[a].Kill()
+func (c notes) powerOff(a *Agent) {
+	a.Proc.Kill()
+	c.Proc[a].Kill()
 }
 
 // outrun gives one standby a version that another one lacks, whose wrapper ends. Both stay current.
-func (c notes) outrun(holder, older, newer *agent) {
-	c.t.Helper()
-	set, err := newer.client.Data(c.t.Context(), "notes", "")
+func (c notes) outrun(holder, older, newer *Agent) {
+	c.T.Helper()
+	set, err := newer.Client.Data(c.T.Context(), "notes", "")
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 	version := func() uint64 {
-		d, err := replica.Describe(c.t.Context(), newer.client, "notes", set.Device)
+		d, err := replica.Describe(c.T.Context(), newer.Client, "notes", set.Device)
 		if err != nil {
-			c.t.Fatal(err)
+			c.T.Fatal(err)
 		}
 		return d.Version.Number
 	}
-	c.proc[older].Kill()
+	c.Proc[older].Kill()
 	before := version()
-	file, err := os.OpenFile(c.dirs[holder]+"/list", os.O_WRONLY, 0) // a truncation could be a version of its own
+	file, err := os.OpenFile(c.Dirs[holder]+"/list", os.O_WRONLY, 0) // a truncation could be a version of its own
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 	defer file.Close()
 	if _, err := file.WriteString("second"); err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
-	lab.Eventually(c.t, "the standby has the change", time.Minute, func() error {
+	lab.Eventually(c.T, "the standby has the change", time.Minute, func() error {
 		if now := version(); now <= before {
 			return fmt.Errorf("it has version %d", now)
 		}
@@ -73,46 +73,46 @@ func (c notes) outrun(holder, older, newer *agent) {
 	})
 }
 
-func (c notes) expect(a *agent, want string) {
-	c.t.Helper()
-	if got := c.content(a, false); got["list"] != want {
-		c.t.Fatalf("the program runs on %v, want %q", got, want)
+func (c notes) expect(a *Agent, want string) {
+	c.T.Helper()
+	if got := folderContent(c.Folders, a, false); got["list"] != want {
+		c.T.Fatalf("the program runs on %v, want %q", got, want)
 	}
 }
 
 func TestNewestStandbyWinsOverPreferred(t *testing.T) {
 	t.Parallel()
 	c := newNotes(t, 3, "--prefer", "device-2")
-	holder := c.agents[0]
-	older := c.agents[1]
-	newer := c.agents[2]
-	_, token := c.awaitHolder("notes", 0, c.agents...)
+	holder := c.Agents[0]
+	older := c.Agents[1]
+	newer := c.Agents[2]
+	_, token := awaitHolder(c.Folders, "notes", 0, c.Agents...)
 	c.outrun(holder, older, newer)
 	c.powerOff(holder)
-	c.run(older)
-	runs, _ := c.awaitHolder("notes", token, older, newer)
+	runSync(c.Folders, older)
+	runs, _ := awaitHolder(c.Folders, "notes", token, older, newer)
 	c.expect(runs, "second")
 }
 
 func TestFindingNamesLostChanges(t *testing.T) {
 	t.Parallel()
 	c := newNotes(t, 3)
-	holder := c.agents[0]
-	older := c.agents[1]
-	newer := c.agents[2]
-	_, token := c.awaitHolder("notes", 0, c.agents...)
+	holder := c.Agents[0]
+	older := c.Agents[1]
+	newer := c.Agents[2]
+	_, token := awaitHolder(c.Folders, "notes", 0, c.Agents...)
 	c.outrun(holder, older, newer)
-	c.proc[newer].Kill()
+	c.Proc[newer].Kill()
 	c.powerOff(holder)
-	c.run(older)
-	c.awaitHolder("notes", token, older)
+	runSync(c.Folders, older)
+	awaitHolder(c.Folders, "notes", token, older)
 	c.expect(older, "first")
 
-	c.run(newer)
-	advice := strings.Fields(older.awaitFinding("data_lost", newer.name(), "has saved them as state").Next)
+	runSync(c.Folders, newer)
+	advice := strings.Fields(older.AwaitFinding("data_lost", newer.Name(), "has saved them as state").Next)
 	id := advice[slices.Index(advice, "--id")+1]
 	archive := t.TempDir() + "/lost.tar"
-	older.must("data", "export", "notes", "--id", id, archive)
+	older.Must("data", "export", "notes", "--id", id, archive)
 	if out, err := exec.Command("tar", "-xOf", archive).CombinedOutput(); string(out) != "second" {
 		t.Errorf("the saved state has %q: %v", out, err)
 	}
@@ -122,34 +122,34 @@ func TestFindingNamesLostChanges(t *testing.T) {
 func TestFindingNamesReplacedFolder(t *testing.T) {
 	t.Parallel()
 	c := newNotes(t, 2)
-	holder := c.agents[0]
+	holder := c.Agents[0]
 	const swap = `mkdir "$0.new" && printf updated >"$0.new/list" && mv "$0" "$0.old" && mv "$0.new" "$0"`
-	if out, err := exec.Command("sh", "-c", swap, c.dirs[holder]).CombinedOutput(); err != nil {
+	if out, err := exec.Command("sh", "-c", swap, c.Dirs[holder]).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	advice := strings.Fields(holder.awaitFinding("data_lost", holder.name(), "was replaced").Next)
-	holder.must("data", "restore", "--yes", "notes", "--id", advice[slices.Index(advice, "--id")+1])
+	advice := strings.Fields(holder.AwaitFinding("data_lost", holder.Name(), "was replaced").Next)
+	holder.Must("data", "restore", "--yes", "notes", "--id", advice[slices.Index(advice, "--id")+1])
 	c.expect(holder, "updated")
 }
 
 func TestStandbysWaitForTheLastHolderAfterAPowerCutOfAll(t *testing.T) {
 	t.Parallel()
 	c := newNotes(t, 3)
-	holder := c.agents[0]
-	_, token := c.awaitHolder("notes", 0, c.agents...)
-	for _, a := range c.agents {
+	holder := c.Agents[0]
+	_, token := awaitHolder(c.Folders, "notes", 0, c.Agents...)
+	for _, a := range c.Agents {
 		c.powerOff(a)
 	}
 	c.write(holder, "unsent")
-	for _, a := range c.agents[1:] {
-		a.start()
-		c.run(a)
+	for _, a := range c.Agents[1:] {
+		a.Start()
+		runSync(c.Folders, a)
 	}
-	c.agents[1].awaitFinding("service_starting", "", "the last holder, "+holder.name())
-	t.Log(c.agents[1].cli("", "status"))
-	holder.start()
-	c.agents[1].awaitFinding("service_starting", "", "waits for "+holder.name())
-	c.run(holder)
-	runs, _ := c.awaitHolder("notes", token, c.agents...)
+	c.Agents[1].AwaitFinding("service_starting", "", "the last holder, "+holder.Name())
+	t.Log(c.Agents[1].CLI("", "status"))
+	holder.Start()
+	c.Agents[1].AwaitFinding("service_starting", "", "waits for "+holder.Name())
+	runSync(c.Folders, holder)
+	runs, _ := awaitHolder(c.Folders, "notes", token, c.Agents...)
 	c.expect(runs, "unsent")
 }

@@ -29,27 +29,27 @@ pathlib.Path("read").write_text(str(512 * int(sectors)))
 func TestMoveReadsTheDatabaseBeforeItStopsTheProgram(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "python3", "python3")
-	c := newFolders(t, 2)
-	holder := c.agents[0]
-	standby := c.agents[1]
+	c := NewFolders(t, 2)
+	holder := c.Agents[0]
+	standby := c.Agents[1]
 	card := lab.NewCard(t, t.TempDir(), 256)
-	c.dirs[holder] = card.Dir
-	c.args = func(a *agent) []string {
-		return []string{"lock", "--restart", "--data", c.dirs[a], "app", "--", "python3", "-c", readProbe, c.dirs[a], strconv.Itoa(probedBytes)}
+	c.Dirs[holder] = card.Dir
+	c.Args = func(a *Agent) []string {
+		return []string{"lock", "--restart", "--data", c.Dirs[a], "app", "--", "python3", "-c", readProbe, c.Dirs[a], strconv.Itoa(probedBytes)}
 	}
-	c.run(holder)
+	runSync(c, holder)
 	lab.Eventually(t, "the database is open", time.Minute, func() error {
 		_, err := os.Stat(card.Dir + "/open")
 		return err
 	})
-	c.run(standby)
-	_, token := c.awaitHolder("app", 0, holder, standby)
+	runSync(c, standby)
+	_, token := awaitHolder(c, "app", 0, holder, standby)
 	card.DropCache()
 	card.Throttle(8e6) // or a read that only begins with the stop could be done in time
 	before, _ := card.Counters()
-	holder.must("locks", "move", "app", standby.name())
-	c.awaitHolder("app", token, holder, standby)
-	noted, err := os.ReadFile(c.dirs[standby] + "/read")
+	holder.Must("locks", "move", "app", standby.Name())
+	awaitHolder(c, "app", token, holder, standby)
+	noted, err := os.ReadFile(c.Dirs[standby] + "/read")
 	if err != nil {
 		t.Fatal(err)
 	}

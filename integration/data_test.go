@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -18,7 +17,6 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 var (
@@ -33,57 +31,37 @@ const (
 
 // ledger is a cluster whose program records its SQLite commits. Each folder lies on a card of its own.
 type ledger struct {
-	*folders
-	cards   map[*agent]*lab.Card
+	*Folders
+	cards   map[*Agent]*lab.Card
 	record  string
-	keepers []*agent // the devices with data
+	keepers []*Agent // the devices with data
 }
 
 func newLedger(t *testing.T, keepers int) *ledger {
 	lab.NeedCommand(t, "python3", "python3")
-	c := &ledger{folders: newFolders(t, 3), cards: map[*agent]*lab.Card{}, record: filepath.Join(t.TempDir(), "record")}
-	c.keepers = c.agents[:keepers]
-	c.args = func(a *agent) []string {
-		return []string{"lock", "--restart", "--ttl", ledgerTTL.String(), "--max-loss", ledgerLoss.String(), "--data", c.dirs[a], "ledger", "--",
-			"python3", "testdata/ledger.py", c.dirs[a] + "/db", c.record}
+	c := &ledger{Folders: NewFolders(t, 3), cards: map[*Agent]*lab.Card{}, record: filepath.Join(t.TempDir(), "record")}
+	c.keepers = c.Agents[:keepers]
+	c.Args = func(a *Agent) []string {
+		return []string{"lock", "--restart", "--ttl", ledgerTTL.String(), "--max-loss", ledgerLoss.String(), "--data", c.Dirs[a], "ledger", "--",
+			"python3", "testdata/ledger.py", c.Dirs[a] + "/db", c.record}
 	}
 	for _, a := range c.keepers {
 		c.cards[a] = lab.NewCard(t, t.TempDir(), 512)
-		c.dirs[a] = filepath.Join(c.cards[a].Dir, "state")
-		if err := os.Mkdir(c.dirs[a], 0o755); err != nil {
+		c.Dirs[a] = filepath.Join(c.cards[a].Dir, "state")
+		if err := os.Mkdir(c.Dirs[a], 0o755); err != nil {
 			t.Fatal(err)
 		}
-		c.run(a)
+		runSync(c.Folders, a)
 	}
 	return c
 }
 
-// awaitHolder waits until a program runs on one of these devices with a token above after, and the others are ready.
-func (c *folders) awaitHolder(name string, after uint64, among ...*agent) (holder *agent, token uint64) {
-	c.t.Helper()
-	lab.Eventually(c.t, name+" runs, with ready standbys", 90*time.Second*slowness, func() error {
-		status, err := among[0].status()
-		s, _ := service.Find(status.Services, name)
-		unready := slices.DeleteFunc(slices.Clone(among), func(a *agent) bool {
-			return slices.ContainsFunc(s.Standbys, func(b api.Standby) bool { return b.DeviceName == a.name() && b.Ready && b.Data != nil })
-		})
-		if len(unready) != 1 || unready[0].name() != s.DeviceName || s.State != api.ServiceRunning || s.Token <= after {
-			time.Sleep(100 * time.Millisecond) // spares the processor
-			return fmt.Errorf("%+v, %v", s, err)
-		}
-		holder = unready[0]
-		token = s.Token
-		return nil
-	})
-	return holder, token
-}
-
 // settled is awaitHolder, and also waits for a commit.
-func (c *ledger) settled(after uint64, among ...*agent) (holder *agent, token uint64) {
-	c.t.Helper()
+func (c *ledger) settled(after uint64, among ...*Agent) (holder *Agent, token uint64) {
+	c.T.Helper()
 	before, _ := os.ReadFile(c.record)
-	lab.Eventually(c.t, "the program commits", 90*time.Second*slowness, func() error {
-		holder, token = c.awaitHolder("ledger", after, among...)
+	lab.Eventually(c.T, "the program commits", 90*time.Second*Slowness, func() error {
+		holder, token = awaitHolder(c.Folders, "ledger", after, among...)
 		if text, _ := os.ReadFile(c.record); !strings.Contains(string(text[len(before):]), fmt.Sprintf("commit %d ", token)) {
 			return errors.New("it does not")
 		}
@@ -92,25 +70,25 @@ func (c *ledger) settled(after uint64, among ...*agent) (holder *agent, token ui
 	return holder, token
 }
 
-func (c *ledger) without(a *agent) []*agent {
-	return slices.DeleteFunc(slices.Clone(c.keepers), func(b *agent) bool { return a == b })
+func (c *ledger) without(a *Agent) []*Agent {
+	return slices.DeleteFunc(slices.Clone(c.keepers), func(b *Agent) bool { return a == b })
 }
 
-func (c *ledger) powerOff(a *agent) {
-	a.proc.Kill()
-	c.proc[a].Kill()
+func (c *ledger) powerOff(a *Agent) {
+	a.Proc.Kill()
+	c.Proc[a].Kill()
 	c.cards[a].CutPower()
 }
 
-func (c *ledger) powerOn(a *agent) {
-	a.start()
-	c.run(a)
+func (c *ledger) powerOn(a *Agent) {
+	a.Start()
+	runSync(c.Folders, a)
 }
 
 // losses checks that each start has found a sound database with a prefix of the rows. It returns the time
 // that the lost commits span, by the token of the run that made them.
 func (c *ledger) losses() map[uint64]time.Duration {
-	c.t.Helper()
+	c.T.Helper()
 	type row struct {
 		total     int64
 		committed time.Duration
@@ -142,18 +120,18 @@ func (c *ledger) losses() map[uint64]time.Duration {
 			states = states[:rows+1]
 			lastToken = token
 		default:
-			c.t.Fatalf("after %d rows of token %d: %s", len(states)-1, lastToken, line)
+			c.T.Fatalf("after %d rows of token %d: %s", len(states)-1, lastToken, line)
 		}
 	}
 	return losses
 }
 
 // fault causes one fault, and ends it. lossless is true if no commit may be missing afterwards.
-func (c *ledger) fault(kind int, holder, standby *agent, token uint64) (lossless bool) {
+func (c *ledger) fault(kind int, holder, standby *Agent, token uint64) (lossless bool) {
 	failover := func() {
 		var set api.DataSet
-		lab.Eventually(c.t, "the holder loses the lock, or has no standby", time.Minute*slowness, func() (err error) {
-			if set, err = standby.client.Data(c.t.Context(), "ledger", set.Tag); set.Token == token && len(set.Current) > 1 {
+		lab.Eventually(c.T, "the holder loses the lock, or has no standby", time.Minute*Slowness, func() (err error) {
+			if set, err = standby.Client.Data(c.T.Context(), "ledger", set.Tag); set.Token == token && len(set.Current) > 1 {
 				return errors.New("it has both")
 			}
 			return err
@@ -169,11 +147,11 @@ func (c *ledger) fault(kind int, holder, standby *agent, token uint64) (lossless
 		failover()
 		c.powerOn(holder)
 	case 1:
-		logged := len(c.proc[holder].Log())
-		if _, err := standby.cli("", "locks", "move", "ledger", standby.name()); err == nil {
+		logged := len(c.Proc[holder].Log())
+		if _, err := standby.CLI("", "locks", "move", "ledger", standby.Name()); err == nil {
 			c.settled(token, c.keepers...)
 			// On a busy machine the lease may end before or during the move, which is a failover.
-			log := c.proc[holder].Log()[logged:]
+			log := c.Proc[holder].Log()[logged:]
 			return strings.Contains(log, "goes to another device") && !strings.Contains(log, "the lease has ended")
 		}
 	case 2:
@@ -185,12 +163,12 @@ func (c *ledger) fault(kind int, holder, standby *agent, token uint64) (lossless
 		c.powerOff(standby)
 		c.powerOn(standby)
 	case 4:
-		c.net.Isolate(holder.i)
+		c.Net.Isolate(holder.Number)
 		failover()
-		c.net.Heal()
+		c.Net.Heal()
 	case 5:
-		c.proc[holder].Kill()
-		c.run(holder)
+		c.Proc[holder].Kill()
+		runSync(c.Folders, holder)
 		c.settled(token, c.keepers...)
 	case 6:
 		for _, a := range c.keepers {
@@ -200,8 +178,8 @@ func (c *ledger) fault(kind int, holder, standby *agent, token uint64) (lossless
 			c.powerOn(a)
 		}
 	case 7:
-		holder.proc.Kill()
-		holder.start()
+		holder.Proc.Kill()
+		holder.Start()
 	}
 	return false
 }
@@ -221,7 +199,7 @@ func TestDataFaults(t *testing.T) {
 					kind = r.IntN(kinds)
 				}
 				time.Sleep(time.Duration(r.IntN(1500)) * time.Millisecond) // any moment between two versions
-				t.Logf("fault %d, of kind %d: %s has token %d", n, kind, holder.name(), token)
+				t.Logf("fault %d, of kind %d: %s has token %d", n, kind, holder.Name(), token)
 				if c.fault(kind, holder, c.without(holder)[r.IntN(len(c.keepers)-1)], token) && c.losses()[token] > 0 {
 					t.Fatal("a planned move has lost commits")
 				}
@@ -238,39 +216,23 @@ func TestDataFaults(t *testing.T) {
 	}
 }
 
-func (a *agent) prints(want string, args ...string) {
-	a.t.Helper()
-	if out, err := a.cli("", args...); !strings.Contains(fmt.Sprint(out, err), want) {
-		a.t.Fatalf("%v does not say %q: %s%v", args, want, out, err)
-	}
-}
-
-func (a *agent) savedStates(name string) []replica.Saved {
-	a.t.Helper()
-	var list struct{ History []replica.Saved }
-	if err := json.Unmarshal([]byte(a.must("data", "list", "--json", name)), &list); err != nil {
-		a.t.Fatal(err)
-	}
-	return list.History
-}
-
 // A device without the service exports a saved state, imports it, and drops what that has replaced.
 func TestDataHistory(t *testing.T) {
 	t.Parallel()
-	c := newFolders(t, 3)
-	one := c.agents[0]
-	voter := c.agents[2]
-	c.args = func(a *agent) []string {
-		return []string{"lock", "--restart", "--data", c.dirs[a], "flows", "--", "sleep", "1000"}
+	c := NewFolders(t, 3)
+	one := c.Agents[0]
+	voter := c.Agents[2]
+	c.Args = func(a *Agent) []string {
+		return []string{"lock", "--restart", "--data", c.Dirs[a], "flows", "--", "sleep", "1000"}
 	}
 	write := func(text string) {
-		if err := os.WriteFile(c.dirs[one]+"/flows.json", []byte(text), 0o644); err != nil {
+		if err := os.WriteFile(c.Dirs[one]+"/flows.json", []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
 	find := func(reason history.Reason) (id string) {
 		lab.Eventually(t, "a state is saved", time.Minute, func() error {
-			states := voter.savedStates("flows")
+			states := savedStates(voter, "flows")
 			i := slices.IndexFunc(states, func(s replica.Saved) bool { return s.Reason == reason })
 			if i < 0 {
 				return fmt.Errorf("%+v", states)
@@ -281,34 +243,34 @@ func TestDataHistory(t *testing.T) {
 		return id
 	}
 	write("years of work")
-	c.run(one)
-	c.awaitHolder("flows", 0, one)
-	c.run(c.agents[1])
-	_, token := c.awaitHolder("flows", 0, c.agents[:2]...)
+	runSync(c, one)
+	awaitHolder(c, "flows", 0, one)
+	runSync(c, c.Agents[1])
+	_, token := awaitHolder(c, "flows", 0, c.Agents[:2]...)
 	write("")
 	archive := t.TempDir() + "/x.tar"
-	voter.must("data", "export", "FLOWS", "--id", find(history.Deletion), archive)
-	voter.prints("before a file was removed or emptied", "data", "list", "flows")
+	voter.Must("data", "export", "FLOWS", "--id", find(history.Deletion), archive)
+	prints(voter, "before a file was removed or emptied", "data", "list", "flows")
 
 	write("the wrong thing")
 	outside := t.TempDir() + "/outside.tar"
 	if out, err := exec.Command("tar", "-cf", outside, "-C", "/", "etc/passwd").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	voter.prints("layout is in doubt", "data", "import", "--yes", "flows", outside)
-	voter.prints("nothing was changed", "data", "import", "flows", archive)
-	voter.prints("runs on that data", "data", "import", "--yes", "flows", archive)
-	if got := c.content(one, false); got["flows.json"] != "years of work" {
+	prints(voter, "layout is in doubt", "data", "import", "--yes", "flows", outside)
+	prints(voter, "nothing was changed", "data", "import", "flows", archive)
+	prints(voter, "runs on that data", "data", "import", "--yes", "flows", archive)
+	if got := folderContent(c, one, false); got["flows.json"] != "years of work" {
 		t.Errorf("the program runs on %v", got)
 	}
-	c.awaitHolder("flows", token, c.agents[:2]...)
+	awaitHolder(c, "flows", token, c.Agents[:2]...)
 
-	for _, s := range voter.savedStates("flows") {
+	for _, s := range savedStates(voter, "flows") {
 		if s.Kept {
-			voter.prints("KEPT: before `data use`", "data", "drop", "flows", "--id", fmt.Sprint(s.ID))
+			prints(voter, "KEPT: before `data use`", "data", "drop", "flows", "--id", fmt.Sprint(s.ID))
 		}
 	}
-	if slices.ContainsFunc(voter.savedStates("flows"), func(s replica.Saved) bool { return s.Kept }) {
+	if slices.ContainsFunc(savedStates(voter, "flows"), func(s replica.Saved) bool { return s.Kept }) {
 		t.Error("a dropped state is still listed")
 	}
 }
@@ -317,134 +279,134 @@ func TestDataCommands(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "sqlite3", "sqlite3")
 	c := newLedger(t, 2)
-	voter := c.agents[2]
+	voter := c.Agents[2]
 	holder, token := c.settled(0, c.keepers...)
 	standby := c.without(holder)[0]
-	holder.prints(" s behind", "service", "status", "ledger")
+	prints(holder, " s behind", "service", "status", "ledger")
 
 	// The standby is off for too long, and returns when the holder has died.
-	c.proc[standby].Kill()
+	c.Proc[standby].Kill()
 	lab.Eventually(t, "the standby leaves the set", time.Minute, func() error {
-		if set, err := voter.client.Data(t.Context(), "ledger", ""); len(set.Current) != 1 {
+		if set, err := voter.Client.Data(t.Context(), "ledger", ""); len(set.Current) != 1 {
 			return fmt.Errorf("%+v, %v", set, err)
 		}
 		return nil
 	})
 	dir := t.TempDir()
-	voter.must("data", "export", "ledger", dir+"/all.tar")
+	voter.Must("data", "export", "ledger", dir+"/all.tar")
 	const inspect = `cd "$0" && tar xf all.tar && sqlite3 ".$1/db" 'pragma integrity_check; select count(*) > 0 from ledger'`
-	if out, err := exec.Command("sh", "-c", inspect, dir, c.dirs[holder]).CombinedOutput(); string(out) != "ok\n1\n" {
+	if out, err := exec.Command("sh", "-c", inspect, dir, c.Dirs[holder]).CombinedOutput(); string(out) != "ok\n1\n" {
 		t.Errorf("the export: %v: %s", err, out)
 	}
 	c.powerOff(holder)
-	c.run(standby)
-	if found := voter.awaitFinding("data_outdated", "only on "+holder.name(), "last change", "Start "+holder.name()); len(found.Also) != 1 ||
-		!strings.Contains(found.Also[0].Command, "data use ledger "+standby.name()) {
+	runSync(c.Folders, standby)
+	if found := voter.AwaitFinding("data_outdated", "only on "+holder.Name(), "last change", "Start "+holder.Name()); len(found.Also) != 1 ||
+		!strings.Contains(found.Also[0].Command, "data use ledger "+standby.Name()) {
 		t.Errorf("%+v", found)
 	}
-	voter.prints("it needs --data", "lock", "--try", "ledger", "--", "true")
-	voter.prints("nothing was changed", "data", "use", "ledger", standby.name())
-	voter.prints("will lose all changes since", "data", "use", "--yes", "ledger", standby.name())
+	prints(voter, "it needs --data", "lock", "--try", "ledger", "--", "true")
+	prints(voter, "nothing was changed", "data", "use", "ledger", standby.Name())
+	prints(voter, "will lose all changes since", "data", "use", "--yes", "ledger", standby.Name())
 	c.powerOn(holder)
 	_, token = c.settled(token, c.keepers...)
-	voter.awaitFinding("data_kept", holder.name())
+	voter.AwaitFinding("data_kept", holder.Name())
 
 	// A mistake is undone.
 	var earlier replica.Saved
 	lab.Eventually(t, "the new standby has a restore point of its own", time.Minute, func() error {
-		states := voter.savedStates("ledger")
-		i := slices.IndexFunc(states, func(s replica.Saved) bool { return s.DeviceName == holder.name() && s.Reason == history.Routine })
+		states := savedStates(voter, "ledger")
+		i := slices.IndexFunc(states, func(s replica.Saved) bool { return s.DeviceName == holder.Name() && s.Reason == history.Routine })
 		if i < 0 {
 			return fmt.Errorf("%+v", states)
 		}
 		earlier = states[i]
 		return nil
 	})
-	if err := os.WriteFile(c.dirs[standby]+"/mistake", nil, 0o644); err != nil {
+	if err := os.WriteFile(c.Dirs[standby]+"/mistake", nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	voter.prints("no device has a restore point", "data", "restore", "--yes", "ledger", "--at", "2h ago")
-	voter.prints("no device has a saved state", "data", "restore", "--yes", "ledger", "--id", "999999")
-	voter.prints("runs on that data, on "+holder.name(), "data", "restore", "--yes", "ledger", "--id", fmt.Sprint(earlier.ID))
+	prints(voter, "no device has a restore point", "data", "restore", "--yes", "ledger", "--at", "2h ago")
+	prints(voter, "no device has a saved state", "data", "restore", "--yes", "ledger", "--id", "999999")
+	prints(voter, "runs on that data, on "+holder.Name(), "data", "restore", "--yes", "ledger", "--id", fmt.Sprint(earlier.ID))
 	c.settled(token, c.keepers...)
-	if _, err := os.Stat(c.dirs[standby] + "/mistake"); err == nil || c.losses()[token] == 0 {
+	if _, err := os.Stat(c.Dirs[standby] + "/mistake"); err == nil || c.losses()[token] == 0 {
 		t.Error("the restore has undone nothing")
 	}
-	voter.prints("stop it there first", "data", "forget", "ledger")
+	prints(voter, "stop it there first", "data", "forget", "ledger")
 }
 
 // The device that converts the folder has never had its files.
 func TestFilesBecomeData(t *testing.T) {
 	t.Parallel()
-	c := newFolders(t, 2)
-	one := c.agents[0]
-	two := c.agents[1]
-	one.must("lock", "--files", c.dirs[one], "notes", "--", "sh", "-c", `echo milk >"$0/list"`, c.dirs[one])
+	c := NewFolders(t, 2)
+	one := c.Agents[0]
+	two := c.Agents[1]
+	one.Must("lock", "--files", c.Dirs[one], "notes", "--", "sh", "-c", `echo milk >"$0/list"`, c.Dirs[one])
 	name := "notes"
-	c.args = func(a *agent) []string {
-		return []string{"lock", "--restart", "--data", c.dirs[a], name, "--", "sleep", "1000"}
+	c.Args = func(a *Agent) []string {
+		return []string{"lock", "--restart", "--data", c.Dirs[a], name, "--", "sleep", "1000"}
 	}
-	c.run(two)
-	c.awaitHolder(name, 0, two)
-	one.prints("notes", "files")
-	c.run(one)
-	c.awaitHolder(name, 0, one, two)
+	runSync(c, two)
+	awaitHolder(c, name, 0, two)
+	prints(one, "notes", "files")
+	runSync(c, one)
+	awaitHolder(c, name, 0, one, two)
 	lab.Eventually(t, "the cluster drops its copy", time.Minute, func() error {
-		if out := one.must("files", "--json"); strings.Contains(out, "notes") {
+		if out := one.Must("files", "--json"); strings.Contains(out, "notes") {
 			return errors.New(out)
 		}
 		return nil
 	})
-	if got := c.content(two, false); got["list"] != "milk\n" {
+	if got := folderContent(c, two, false); got["list"] != "milk\n" {
 		t.Errorf("the program runs on %v", got)
 	}
 
 	// A program that began with nothing does not replace real files.
 	name = "fresh"
-	c.dirs = map[*agent]string{one: t.TempDir(), two: t.TempDir()}
-	if err := os.WriteFile(c.dirs[two]+"/real", []byte("years"), 0o644); err != nil {
+	c.Dirs = map[*Agent]string{one: t.TempDir(), two: t.TempDir()}
+	if err := os.WriteFile(c.Dirs[two]+"/real", []byte("years"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	c.run(one)
-	_, token := c.awaitHolder(name, 0, one)
-	c.run(two)
-	one.awaitFinding("data_choice", two.name())
-	one.must("data", "use", "--yes", name, two.name())
-	c.awaitHolder(name, token, one, two)
-	if got := c.content(one, false); got["real"] != "years" {
+	runSync(c, one)
+	_, token := awaitHolder(c, name, 0, one)
+	runSync(c, two)
+	one.AwaitFinding("data_choice", two.Name())
+	one.Must("data", "use", "--yes", name, two.Name())
+	awaitHolder(c, name, token, one, two)
+	if got := folderContent(c, one, false); got["real"] != "years" {
 		t.Errorf("the standby has %v", got)
 	}
 }
 
 func TestDataPassesABrokerOnlyOnRequest(t *testing.T) {
 	t.Parallel()
-	devices, _ := throughBroker(t, false)
-	devices.form()
-	one := devices.agents[0]
-	two := devices.agents[1]
-	c := &folders{cluster: devices, dirs: map[*agent]string{one: t.TempDir(), two: t.TempDir()}, proc: map[*agent]*lab.Process{}}
+	devices, _ := ThroughBroker(t, false)
+	devices.Form()
+	one := devices.Agents[0]
+	two := devices.Agents[1]
+	c := &Folders{Cluster: devices, Dirs: map[*Agent]string{one: t.TempDir(), two: t.TempDir()}, Proc: map[*Agent]*lab.Process{}}
 	photo := make([]byte, 1<<20) // larger than an MQTT message, also when compressed
 	_, _ = rand.NewChaCha8([32]byte{}).Read(photo)
-	if err := os.WriteFile(c.dirs[one]+"/photo", photo, 0o644); err != nil {
+	if err := os.WriteFile(c.Dirs[one]+"/photo", photo, 0o644); err != nil {
 		t.Fatal(err)
 	}
 	options := []string{"lock", "--restart"}
-	c.args = func(a *agent) []string {
-		return slices.Concat(options, []string{"--data", c.dirs[a], "album", "--", "sleep", "1000"})
+	c.Args = func(a *Agent) []string {
+		return slices.Concat(options, []string{"--data", c.Dirs[a], "album", "--", "sleep", "1000"})
 	}
-	c.run(one)
-	c.awaitHolder("album", 0, one)
-	c.run(two)
-	one.awaitFinding("data_stuck", two.name(), "--data-over-mqtt")
-	if len(c.content(two, false)) > 0 {
+	runSync(c, one)
+	awaitHolder(c, "album", 0, one)
+	runSync(c, two)
+	one.AwaitFinding("data_stuck", two.Name(), "--data-over-mqtt")
+	if len(folderContent(c, two, false)) > 0 {
 		t.Fatal("files have passed the broker")
 	}
 
-	c.proc[two].Kill()
+	c.Proc[two].Kill()
 	options = append(options, "--data-over-mqtt")
-	c.run(two)
-	c.awaitHolder("album", 0, one, two)
-	if c.content(two, false)["photo"] != string(photo) {
+	runSync(c, two)
+	awaitHolder(c, "album", 0, one, two)
+	if folderContent(c, two, false)["photo"] != string(photo) {
 		t.Error("the standby is ready without the file")
 	}
 }

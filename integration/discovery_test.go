@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"strconv"
@@ -9,27 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgeraft/edgeraft/discovery"
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/raft"
 )
-
-const roleDiscover = "discover"
-
-// discover runs device n of TestDiscovery and prints the discovered devices.
-func discover(args []string) {
-	n, err := strconv.Atoi(args[0])
-	if err != nil {
-		panic(err)
-	}
-	err = discovery.Run(context.Background(), discovery.Config{
-		Self: deviceID(n), Cluster: "lab", Port: 7000 + n,
-		Found: func(p discovery.Peer) { fmt.Println("found", p.ID, p.Addr) },
-	})
-	fmt.Println("ended:", err)
-}
-
-func deviceID(n int) raft.NodeID { return raft.NodeIDFrom([10]byte{byte(n)}) }
 
 // Three devices on a network discover each other at their addresses. An isolated device discovers
 // new devices after the isolation ends.
@@ -39,7 +19,7 @@ func TestDiscovery(t *testing.T) {
 	var devices []*lab.Process
 	start := func(i int) {
 		devices = append(devices, n.Start(i, lab.Command{Name: fmt.Sprintf("device %d", i),
-			Args: []string{os.Args[0], strconv.Itoa(i)}, Env: []string{envRole + "=" + roleDiscover}}))
+			Args: []string{os.Args[0], strconv.Itoa(i)}, Env: []string{EnvRole + "=" + roleDiscover}}))
 	}
 	finds := func(i, j int) {
 		t.Helper()

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -73,7 +72,7 @@ var preludes = regexp.MustCompile(`(?m)^(alias er=.*|import edgeraft|er = edgera
 // TestExamples runs the examples of each page in order against an agent, and compares their output
 // with the page. Each page has its own agent.
 func TestExamples(t *testing.T) {
-	if emulated() {
+	if Emulated() {
 		t.Skip("not a matter of the processor")
 	}
 	for command, pkg := range map[string]string{"bash": "bash", "curl": "curl", "python3": "python3", "node": "nodejs"} {
@@ -90,13 +89,13 @@ func TestExamples(t *testing.T) {
 		}
 		t.Run(filepath.Base(name), func(t *testing.T) {
 			t.Parallel()
-			a := newAgent(t, lab.New(t, 1), 1)
-			a.start()
-			a.must("init")
-			a.awaitLeaderEvent()
+			a := NewAgent(t, lab.New(t, 1), 1)
+			a.Start()
+			a.Must("init")
+			awaitLeaderEvent(a)
 			prelude := map[string]string{}
 			for _, e := range examples {
-				a.runExample(fmt.Sprintf("%s:%d", name, e.line), prelude[e.language], e)
+				runExample(a, fmt.Sprintf("%s:%d", name, e.line), prelude[e.language], e)
 				prelude[e.language] += strings.Join(preludes.FindAllString(e.code, -1), "\n") + "\n"
 			}
 		})
@@ -105,19 +104,19 @@ func TestExamples(t *testing.T) {
 
 // awaitLeaderEvent waits until the events name a leader, as they do on a reader's cluster. They may
 // follow the answer of init.
-func (a *agent) awaitLeaderEvent() {
-	a.t.Helper()
-	ctx, cancel := context.WithTimeout(a.t.Context(), time.Minute)
+func awaitLeaderEvent(a *Agent) {
+	a.T.Helper()
+	ctx, cancel := context.WithTimeout(a.T.Context(), time.Minute)
 	defer cancel()
 	named := errors.New("a leader is named")
-	err := a.client.Events(ctx, func(e api.ClusterEvent) error {
+	err := a.Client.Events(ctx, func(e api.ClusterEvent) error {
 		if e.Leader != "" {
 			return named
 		}
 		return nil
 	})
 	if !errors.Is(err, named) {
-		a.t.Fatalf("wait for an event that names a leader: %v", err)
+		a.T.Fatalf("wait for an event that names a leader: %v", err)
 	}
 }
 
@@ -130,21 +129,21 @@ cd %q
 `
 
 // runExample runs an example as a reader would, in the network of the lab, which has no route out.
-func (a *agent) runExample(where, prelude string, e example) {
-	a.t.Helper()
+func runExample(a *Agent, where, prelude string, e example) {
+	a.T.Helper()
 	if e.language == "sh" {
-		prelude = fmt.Sprintf(shell, strings.Join(program, " "), a.dir) + prelude
+		prelude = fmt.Sprintf(shell, strings.Join(Program, " "), a.Dir) + prelude
 	}
-	code := strings.ReplaceAll(prelude+e.code, "/run/edgeraft/edgeraft.sock", filepath.Join(a.dir, "s"))
+	code := strings.ReplaceAll(prelude+e.code, "/run/edgeraft/edgeraft.sock", filepath.Join(a.Dir, "s"))
 	if strings.HasPrefix(e.code, "#!") { // a script for the reader's own services: the test checks only its syntax
 		code = "bash -n <<'END'\n" + e.code + "\nEND"
 	}
 	if e.language == "go" {
-		code = a.compile(where, code)
+		code = compile(a, where, code)
 	}
-	var out collector
-	p := a.net.Start(a.i, lab.Command{Name: where, Args: append(slices.Clone(interpreters[e.language]), code), Stdout: &out,
-		Env: append([]string{"PYTHONPATH=../python", "PYTHONDONTWRITEBYTECODE=1"}, a.env...)})
+	var out Collector
+	p := a.Net.Start(a.Number, lab.Command{Name: where, Args: append(slices.Clone(interpreters[e.language]), code), Stdout: &out,
+		Env: append([]string{"PYTHONPATH=../python", "PYTHONDONTWRITEBYTECODE=1"}, a.Env...)})
 	defer p.Kill()
 	says := func() error {
 		if e.output != nil && !e.output.MatchString(out.String()) {
@@ -153,33 +152,12 @@ func (a *agent) runExample(where, prelude string, e example) {
 		return nil
 	}
 	if e.endless {
-		lab.Eventually(a.t, where+" prints what the page says", time.Minute, says)
+		lab.Eventually(a.T, where+" prints what the page says", time.Minute, says)
 		return
 	}
 	if err := errors.Join(p.Wait(time.Minute), says()); err != nil {
-		a.t.Fatalf("%s: %v\n%s", where, err, p.Log())
+		a.T.Fatalf("%s: %v\n%s", where, err, p.Log())
 	}
-}
-
-// compile returns the program of a Go example. With an empty cache that may take longer than an example may run.
-func (a *agent) compile(where, code string) string {
-	a.t.Helper()
-	binary := filepath.Join(a.t.TempDir(), "main")
-	source := binary + ".go"
-	verb := []string{"build"}
-	if strings.Contains(code, `"testing"`) { // the program runs the tests of the example
-		source = binary + "_test.go"
-		verb = []string{"test", "-c", "-vet=off"}
-	}
-	if err := os.WriteFile(source, []byte(code), 0o600); err != nil {
-		a.t.Fatal(err)
-	}
-	build := exec.Command("go", append(verb, "-trimpath", "-o", binary, source)...)
-	build.Env = append(os.Environ(), "CGO_ENABLED=0") // shares the compiled packages with the agent
-	if out, err := build.CombinedOutput(); err != nil {
-		a.t.Fatalf("%s: %v\n%s", where, err, out)
-	}
-	return binary
 }
 
 // pages returns all pages for users.

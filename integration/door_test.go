@@ -12,23 +12,23 @@ import (
 func TestJoinThroughAFollower(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 4)
-	c := newCluster(t, net, peersOf(3)...)
-	c.form()
-	leader := c.awaitLeader(c.agents)
-	follower := c.others(leader)[0]
-	door := net.Addr(follower.i) + ":7521"
-	fresh := newAgent(t, net, 4, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS="+door)
-	net.ClientIsolation(true, leader.i, fresh.i)
-	clustertest.Join(t, fresh, leader.must("invite"))
-	fresh.start()
-	fresh.awaitFinding("looking_for_cluster", "hears "+follower.name(), "but not the leader "+leader.name())
-	report, _ := fresh.cli("", "doctor") // its exit code also depends on this machine
+	c := NewCluster(t, net, PeersOf(3)...)
+	c.Form()
+	leader := c.AwaitLeader(c.Agents)
+	follower := c.Others(leader)[0]
+	door := net.Addr(follower.Number) + ":7521"
+	fresh := NewAgent(t, net, 4, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS="+door)
+	net.ClientIsolation(true, leader.Number, fresh.Number)
+	clustertest.Join(t, fresh, leader.Must("invite"))
+	fresh.Start()
+	fresh.AwaitFinding("looking_for_cluster", "hears "+follower.Name(), "but not the leader "+leader.Name())
+	report, _ := fresh.CLI("", "doctor") // its exit code also depends on this machine
 	for _, want := range []string{door + " answers", "does not answer by UDP"} {
 		if !strings.Contains(report, want) {
 			t.Errorf("doctor does not say %q:\n%s", want, report)
 		}
 	}
 
-	net.ClientIsolation(false, leader.i, fresh.i)
-	c.awaitLeader(append(c.agents, fresh))
+	net.ClientIsolation(false, leader.Number, fresh.Number)
+	c.AwaitLeader(append(c.Agents, fresh))
 }

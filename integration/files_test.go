@@ -19,7 +19,6 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
 
 var (
@@ -27,71 +26,16 @@ var (
 	syncDevices = flag.Int("sync-devices", 3, "devices of TestSyncedFolders")
 )
 
-// folders is a cluster in which each device has a folder and a program that synchronises it.
-type folders struct {
-	*cluster
-	dirs map[*agent]string
-	args func(*agent) []string
-	proc map[*agent]*lab.Process
-}
-
-func newFolders(t *testing.T, devices int) *folders {
-	net := lab.New(t, devices)
-	c := &folders{cluster: &cluster{t: t, net: net}, dirs: map[*agent]string{}, proc: map[*agent]*lab.Process{}}
-	for i := range devices {
-		a := newAgent(t, net, i+1, "EDGERAFT_TIMING_HEARTBEAT=200ms", "EDGERAFT_TIMING_ELECTION=1s")
-		c.agents = append(c.agents, a)
-		c.dirs[a] = t.TempDir()
-	}
-	one := c.agents[0]
-	one.start()
-	invitation := clustertest.Init(t, one).Key
-	for _, a := range c.agents[1:] {
-		a.start()
-		clustertest.Join(t, a, invitation)
-	}
-	c.awaitMembers()
-	return c
-}
-
-func (c *folders) run(a *agent) {
-	c.proc[a] = c.net.Start(a.i, lab.Command{Name: "the files of " + a.name(), Env: a.env, Args: append(slices.Clone(program), c.args(a)...)})
-}
-
-// content returns all files of a device's folder by path. If aside is true, it returns the replaced
-// versions instead.
-func (c *folders) content(a *agent, aside bool) map[string]string {
-	all := map[string]string{}
-	start := c.dirs[a]
-	if aside {
-		start = filepath.Join(start, ".edgeraft", "aside")
-	}
-	_ = filepath.WalkDir(start, func(name string, e fs.DirEntry, err error) error {
-		if err != nil {
-			return nil // the file was replaced meanwhile; the caller tries again
-		}
-		if e.Name() == ".edgeraft" {
-			return fs.SkipDir
-		}
-		if e.Type().IsRegular() {
-			text, _ := os.ReadFile(name)
-			all[strings.TrimPrefix(name, start+"/")] = string(text)
-		}
-		return nil
-	})
-	return all
-}
-
-// change writes or removes a random file.
-func (c *folders) change(r *rand.Rand, a *agent, number int) {
-	name := filepath.Join(c.dirs[a], fmt.Sprintf("folder-%d/file-%d", r.IntN(3), r.IntN(4)))
+// changeFolder writes or removes a random file.
+func changeFolder(c *Folders, r *rand.Rand, a *Agent, number int) {
+	name := filepath.Join(c.Dirs[a], fmt.Sprintf("folder-%d/file-%d", r.IntN(3), r.IntN(4)))
 	if r.IntN(5) == 0 {
 		if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			c.t.Fatal(err)
+			c.T.Fatal(err)
 		}
 		return
 	}
-	text := fmt.Sprintf("%d from %s%s", number, a.name(), strings.Repeat(".", r.IntN(50000)))
+	text := fmt.Sprintf("%d from %s%s", number, a.Name(), strings.Repeat(".", r.IntN(50000)))
 	for range 3 { // another device may have removed the folder
 		_ = os.MkdirAll(filepath.Dir(name), 0o755)
 		if os.WriteFile(name, []byte(text), 0o644) == nil {
@@ -104,12 +48,12 @@ func (c *folders) change(r *rand.Rand, a *agent, number int) {
 // all folders are equal.
 func TestSyncedFolders(t *testing.T) {
 	t.Parallel()
-	c := newFolders(t, *syncDevices)
-	c.args = func(a *agent) []string {
-		return []string{"sync", c.dirs[a], "--name", "app", "--then", "echo ran > " + filepath.Join(a.dir, "then")}
+	c := NewFolders(t, *syncDevices)
+	c.Args = func(a *Agent) []string {
+		return []string{"sync", c.Dirs[a], "--name", "app", "--then", "echo ran > " + filepath.Join(a.Dir, "then")}
 	}
-	for _, a := range c.agents {
-		c.run(a)
+	for _, a := range c.Agents {
+		runSync(c, a)
 	}
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -119,58 +63,58 @@ func TestSyncedFolders(t *testing.T) {
 	mend := func() {}
 	for i := range *syncEdits {
 		<-pace.C
-		c.change(r, c.agents[r.IntN(len(c.agents))], i)
+		changeFolder(c, r, c.Agents[r.IntN(len(c.Agents))], i)
 		if i%10 != 5 {
 			continue
 		}
 		mend()
-		switch a := c.agents[r.IntN(len(c.agents))]; r.IntN(3) {
+		switch a := c.Agents[r.IntN(len(c.Agents))]; r.IntN(3) {
 		case 0:
-			c.net.Isolate(a.i)
-			mend = c.net.Heal
+			c.Net.Isolate(a.Number)
+			mend = c.Net.Heal
 		case 1:
-			a.proc.Kill()
-			mend = a.start
+			a.Proc.Kill()
+			mend = a.Start
 		default:
-			c.proc[a].Kill()
-			mend = func() { c.run(a) }
+			c.Proc[a].Kill()
+			mend = func() { runSync(c, a) }
 		}
 	}
 	mend()
-	for _, a := range c.agents {
-		if err := os.WriteFile(filepath.Join(c.dirs[a], "last-of-"+a.name()), []byte("x"), 0o644); err != nil {
+	for _, a := range c.Agents {
+		if err := os.WriteFile(filepath.Join(c.Dirs[a], "last-of-"+a.Name()), []byte("x"), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	lab.Eventually(t, "all folders are alike", 120*time.Second*slowness, func() error {
-		want := c.content(c.agents[0], false)
-		for _, a := range c.agents {
-			got := c.content(a, false)
-			if want["last-of-"+a.name()] == "" || !maps.Equal(got, want) {
-				return fmt.Errorf("%s has %d files, %s has %d", a.name(), len(got), c.agents[0].name(), len(want))
+	lab.Eventually(t, "all folders are alike", 120*time.Second*Slowness, func() error {
+		want := folderContent(c, c.Agents[0], false)
+		for _, a := range c.Agents {
+			got := folderContent(c, a, false)
+			if want["last-of-"+a.Name()] == "" || !maps.Equal(got, want) {
+				return fmt.Errorf("%s has %d files, %s has %d", a.Name(), len(got), c.Agents[0].Name(), len(want))
 			}
 		}
 		return nil
 	})
-	for _, a := range c.agents {
+	for _, a := range c.Agents {
 		// The command runs only after the files are in place.
-		lab.Eventually(t, "the command after a change runs on "+a.name(), 60*time.Second*slowness, func() error {
-			_, err := os.Stat(filepath.Join(a.dir, "then"))
+		lab.Eventually(t, "the command after a change runs on "+a.Name(), 60*time.Second*Slowness, func() error {
+			_, err := os.Stat(filepath.Join(a.Dir, "then"))
 			return err
 		})
-		t.Logf("%s: %d files, %d versions that lost", a.name(), len(c.content(a, false)), len(c.content(a, true)))
+		t.Logf("%s: %d files, %d versions that lost", a.Name(), len(folderContent(c, a, false)), len(folderContent(c, a, true)))
 	}
 }
 
 // awaitSaved waits until the cluster has stored a small file of the lock.
-func (c *folders) awaitSaved(a *agent, name string) {
-	c.t.Helper()
-	sum := sha256.Sum256([]byte(c.content(a, false)[name]))
+func awaitSaved(c *Folders, a *Agent, name string) {
+	c.T.Helper()
+	sum := sha256.Sum256([]byte(folderContent(c, a, false)[name]))
 	key := ".edgeraft/files/lock/boiler/pieces/" + base64.RawURLEncoding.EncodeToString(sum[:])
-	lab.Eventually(c.t, "the cluster has the file "+name, 60*time.Second*slowness, func() error {
-		ctx, cancel := context.WithTimeout(c.t.Context(), time.Second*slowness)
+	lab.Eventually(c.T, "the cluster has the file "+name, 60*time.Second*Slowness, func() error {
+		ctx, cancel := context.WithTimeout(c.T.Context(), time.Second*Slowness)
 		defer cancel()
-		_, err := a.client.Get(ctx, key, client.GetOptions{})
+		_, err := a.Client.Get(ctx, key, client.GetOptions{})
 		return err
 	})
 }
@@ -179,24 +123,24 @@ func (c *folders) awaitSaved(a *agent, name string) {
 // the dead device are kept aside there.
 func TestLockedFiles(t *testing.T) {
 	t.Parallel()
-	c := newFolders(t, 3)
-	c.args = func(a *agent) []string {
-		return []string{"lock", "--restart", "--ttl", lockTTL.String(), "--files", c.dirs[a], "boiler", "--",
-			"sh", "-c", `echo "$1" >> "$0/runs"; exec sleep 1000`, c.dirs[a], a.name()}
+	c := NewFolders(t, 3)
+	c.Args = func(a *Agent) []string {
+		return []string{"lock", "--restart", "--ttl", LockTTL.String(), "--files", c.Dirs[a], "boiler", "--",
+			"sh", "-c", `echo "$1" >> "$0/runs"; exec sleep 1000`, c.Dirs[a], a.Name()}
 	}
-	for _, a := range c.agents {
-		c.run(a)
+	for _, a := range c.Agents {
+		runSync(c, a)
 	}
 	var runs []string
 	// next waits until the program has run once more with the files of its last run, and until the
 	// cluster has stored them.
-	next := func() *agent {
+	next := func() *Agent {
 		t.Helper()
-		var owner *agent
-		lab.Eventually(t, "the program runs with its files", 60*time.Second*slowness, func() error {
-			for _, a := range c.agents {
-				lines := strings.Fields(c.content(a, false)["runs"])
-				if len(lines) == len(runs)+1 && slices.Equal(lines[:len(runs)], runs) && lines[len(runs)] == a.name() {
+		var owner *Agent
+		lab.Eventually(t, "the program runs with its files", 60*time.Second*Slowness, func() error {
+			for _, a := range c.Agents {
+				lines := strings.Fields(folderContent(c, a, false)["runs"])
+				if len(lines) == len(runs)+1 && slices.Equal(lines[:len(runs)], runs) && lines[len(runs)] == a.Name() {
 					owner = a
 				}
 			}
@@ -205,26 +149,26 @@ func TestLockedFiles(t *testing.T) {
 			}
 			return nil
 		})
-		runs = append(runs, owner.name())
-		c.awaitSaved(owner, "runs")
+		runs = append(runs, owner.Name())
+		awaitSaved(c, owner, "runs")
 		return owner
 	}
 	first := next()
-	first.proc.Kill()
-	c.proc[first].Kill()
+	first.Proc.Kill()
+	c.Proc[first].Kill()
 	next()
-	late := filepath.Join(c.dirs[first], "runs")
+	late := filepath.Join(c.Dirs[first], "runs")
 	if err := os.WriteFile(late, []byte("a late write"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	first.start()
-	c.run(first)
-	c.awaitMembers()
-	first.must("locks", "move", "boiler", first.name())
+	first.Start()
+	runSync(c, first)
+	c.AwaitMembers()
+	first.Must("locks", "move", "boiler", first.Name())
 	if owner := next(); owner != first {
-		t.Errorf("the program runs on %s", owner.name())
+		t.Errorf("the program runs on %s", owner.Name())
 	}
-	if got := c.content(first, true); len(got) != 1 || !slices.Contains(slices.Collect(maps.Values(got)), "a late write") {
+	if got := folderContent(c, first, true); len(got) != 1 || !slices.Contains(slices.Collect(maps.Values(got)), "a late write") {
 		t.Errorf("aside are %q", got)
 	}
 }

@@ -14,12 +14,12 @@ import (
 func TestRestartedProgramHasItsAddress(t *testing.T) {
 	t.Parallel()
 	const ip, starts = "10.77.0.50", 4
-	a := loneAgent(t)
+	a := LoneAgent(t)
 	seen := filepath.Join(t.TempDir(), "seen")
-	a.net.Start(a.i, lab.Command{Name: "the wrapper", Env: a.env, Args: a.commandLine(
+	a.Net.Start(a.Number, lab.Command{Name: "the wrapper", Env: a.Env, Args: a.CommandLine(
 		"lock", "--restart", "--ttl", "5s", "--ip", ip+"/24", "web", "--", "sh", "-c", `ip -brief -4 address show eth0 >>"$0"`, seen)})
 	var text []byte
-	lab.Eventually(t, "the program has been restarted", 10*lockTTL*slowness, func() error {
+	lab.Eventually(t, "the program has been restarted", 10*LockTTL*Slowness, func() error {
 		if text, _ = os.ReadFile(seen); strings.Count(string(text), "\n") < starts {
 			return fmt.Errorf("it has seen %q", text)
 		}

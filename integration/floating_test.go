@@ -20,24 +20,24 @@ func TestFloatingAddress(t *testing.T) {
 	lab.NeedCommand(t, "ping", "iputils-ping")
 	const visitor, ip = 4, "10.77.0.50"
 	net := lab.New(t, visitor)
-	c := &cluster{t: t, net: net}
+	c := &Cluster{T: t, Net: net}
 	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521",
+		c.Agents = append(c.Agents, NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521",
 			"EDGERAFT_TIMING_HEARTBEAT=200ms", "EDGERAFT_TIMING_ELECTION=1s"))
 	}
-	c.form()
-	wrappers := map[*agent]*lab.Process{}
-	for _, a := range c.agents {
-		wrappers[a] = net.Start(a.i, lab.Command{Name: "the wrapper of " + a.name(), Env: a.env,
-			Args: append(slices.Clone(program), "lock", "--restart", "--ttl", lockTTL.String(), "--ip", ip+"/24", "web", "--", "sleep", "1000")})
+	c.Form()
+	wrappers := map[*Agent]*lab.Process{}
+	for _, a := range c.Agents {
+		wrappers[a] = net.Start(a.Number, lab.Command{Name: "the wrapper of " + a.Name(), Env: a.Env,
+			Args: append(slices.Clone(Program), "lock", "--restart", "--ttl", LockTTL.String(), "--ip", ip+"/24", "web", "--", "sleep", "1000")})
 	}
 	in := func(device int, argv ...string) (string, error) {
 		out, err := exec.Command("ip", append([]string{"netns", "exec", net.Namespace(device)}, argv...)...).CombinedOutput()
 		return string(out), err
 	}
-	holders := func() (all []*agent) {
-		for _, a := range c.agents {
-			if out, err := in(a.i, "ip", "-4", "addr", "show", "dev", "eth0"); err != nil {
+	holders := func() (all []*Agent) {
+		for _, a := range c.Agents {
+			if out, err := in(a.Number, "ip", "-4", "addr", "show", "dev", "eth0"); err != nil {
 				t.Fatal(err)
 			} else if strings.Contains(out, ip+"/32") {
 				all = append(all, a)
@@ -45,9 +45,9 @@ func TestFloatingAddress(t *testing.T) {
 		}
 		return all
 	}
-	reached := func(not *agent) (holder *agent) {
+	reached := func(not *Agent) (holder *Agent) {
 		t.Helper()
-		lab.Eventually(t, ip+" is reached", 10*lockTTL*slowness, func() error {
+		lab.Eventually(t, ip+" is reached", 10*LockTTL*Slowness, func() error {
 			now := holders()
 			if len(now) != 1 || now[0] == not {
 				return fmt.Errorf("%d devices have it", len(now))
@@ -62,19 +62,19 @@ func TestFloatingAddress(t *testing.T) {
 		return holder
 	}
 	first := reached(nil)
-	if out := first.must("locks"); !strings.Contains(out, ip) {
+	if out := first.Must("locks"); !strings.Contains(out, ip) {
 		t.Errorf("edgeraft locks says %q", out)
 	}
-	for address, want := range map[string]string{ip: "it belongs to web", net.Addr(first.i): "own address"} {
-		argv := slices.Concat([]string{"env"}, first.env, program, []string{"lock", "--ip", address, "other", "--", "true"})
-		if out, err := in(first.i, argv...); err == nil || !strings.Contains(out, want) {
+	for address, want := range map[string]string{ip: "it belongs to web", net.Addr(first.Number): "own address"} {
+		argv := slices.Concat([]string{"env"}, first.Env, Program, []string{"lock", "--ip", address, "other", "--", "true"})
+		if out, err := in(first.Number, argv...); err == nil || !strings.Contains(out, want) {
 			t.Errorf("lock --ip %s: %v: %s", address, err, out)
 		}
 	}
-	net.Isolate(first.i)
+	net.Isolate(first.Number)
 	second := reached(first)
 	net.Heal()
-	second.proc.Kill() // only the agent: the wrapper cannot renew the lock
+	second.Proc.Kill() // only the agent: the wrapper cannot renew the lock
 	third := reached(second)
 	wrappers[third].Kill() // the guard of the wrapper removes the address
 	reached(third)
@@ -83,9 +83,9 @@ func TestFloatingAddress(t *testing.T) {
 // The interface is chosen when the lock is acquired, and again while the program runs.
 func TestVirtualIPChangesItsInterface(t *testing.T) {
 	t.Parallel()
-	a := loneAgent(t)
+	a := LoneAgent(t)
 	ip := func(commands string) string {
-		cmd := exec.Command("ip", "-n", a.net.Namespace(a.i), "-batch", "-")
+		cmd := exec.Command("ip", "-n", a.Net.Namespace(a.Number), "-batch", "-")
 		cmd.Stdin = strings.NewReader(commands)
 		out, err := cmd.CombinedOutput()
 		if err != nil {
@@ -97,7 +97,7 @@ func TestVirtualIPChangesItsInterface(t *testing.T) {
 		ip(fmt.Sprintf("link add %s up type veth peer name %[1]s-far\nlink set %[1]s-far up\naddr add %s dev %[1]s\n", link, address))
 	}
 	awaitOn := func(link string) {
-		lab.Eventually(t, "only "+link+" has the address", time.Minute*slowness, func() error {
+		lab.Eventually(t, "only "+link+" has the address", time.Minute*Slowness, func() error {
 			if out := ip("addr show to 10.78.0.5\n"); strings.Count(out, "inet ") != 1 || !strings.Contains(out, link) {
 				return errors.New(out)
 			}
@@ -105,19 +105,19 @@ func TestVirtualIPChangesItsInterface(t *testing.T) {
 		})
 	}
 	plug("usb0", "10.78.0.1/24")
-	status, err := a.status()
+	status, err := a.Status()
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &cluster{t: t, agents: []*agent{a}}
-	if err := a.client.Drain(t.Context(), status.Node.ID, true); err != nil {
+	c := &Cluster{T: t, Agents: []*Agent{a}}
+	if err := a.Client.Drain(t.Context(), status.Node.ID, true); err != nil {
 		t.Fatal(err)
 	}
-	a.run("lock", "--ip", "10.78.0.5", "--restart", "web", "--", "sleep", "1000")
-	c.awaitScreens(a.name() + "( is not ready)?: the device is drained")
+	a.Run("lock", "--ip", "10.78.0.5", "--restart", "web", "--", "sleep", "1000")
+	c.AwaitScreens(a.Name() + "( is not ready)?: the device is drained")
 	ip("link del usb0\n")
 	plug("usb0", "10.78.0.1/24")
-	if err := a.client.Drain(t.Context(), status.Node.ID, false); err != nil {
+	if err := a.Client.Drain(t.Context(), status.Node.ID, false); err != nil {
 		t.Fatal(err)
 	}
 	awaitOn("usb0")

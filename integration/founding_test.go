@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -51,7 +50,7 @@ func newStory(seed uint64) *story {
 //	go test ./integration -run 'Founding$' -v -timeout 0 -foundings 60 -undisturbed
 func TestFounding(t *testing.T) {
 	t.Parallel()
-	needMulticast(t)
+	NeedMulticast(t)
 	net := lab.New(t, 9)
 	took := map[int][]time.Duration{}
 	for i := range *foundings {
@@ -80,10 +79,10 @@ func TestFounding(t *testing.T) {
 // cluster.
 func found(t *testing.T, net *lab.Network, s *story) time.Duration {
 	key := seal.NewKey()
-	var agents []*agent
+	var agents []*Agent
 	for i := range s.devices {
-		a := newAgent(t, net, i+1, fmt.Sprintf("EDGERAFT_BOOTSTRAP_EXPECT=%d", s.expect))
-		if err := seal.WriteKeyFile(filepath.Join(a.dir, "cluster.key"), key, false); err != nil {
+		a := NewAgent(t, net, i+1, fmt.Sprintf("EDGERAFT_BOOTSTRAP_EXPECT=%d", s.expect))
+		if err := seal.WriteKeyFile(filepath.Join(a.Dir, "cluster.key"), key, false); err != nil {
 			t.Fatal(err)
 		}
 		agents = append(agents, a)
@@ -92,8 +91,8 @@ func found(t *testing.T, net *lab.Network, s *story) time.Duration {
 		net.Heal()
 		net.Loss(0)
 		for _, a := range agents {
-			if a.proc != nil {
-				a.proc.Kill()
+			if a.Proc != nil {
+				a.Proc.Kill()
 			}
 		}
 	}()
@@ -104,12 +103,12 @@ func found(t *testing.T, net *lab.Network, s *story) time.Duration {
 			s.wait(1500)
 		}
 		last = time.Now()
-		agents[i].start()
+		agents[i].Start()
 	}
 	if !s.quiet {
 		s.disturb(net, agents)
 	}
-	lab.Eventually(t, "one cluster", 3*time.Minute*slowness, func() error { return oneCluster(agents) })
+	lab.Eventually(t, "one cluster", 3*time.Minute*Slowness, func() error { return oneCluster(agents) })
 	return time.Since(last)
 }
 
@@ -118,7 +117,7 @@ func (s *story) wait(most int) { <-time.After(time.Duration(s.rng.IntN(most)) * 
 
 // disturb partitions the network for a while, or crashes some devices, while they found their
 // cluster.
-func (s *story) disturb(net *lab.Network, agents []*agent) {
+func (s *story) disturb(net *lab.Network, agents []*Agent) {
 	for range 1 + s.rng.IntN(3) {
 		s.wait(2000)
 		switch s.rng.IntN(3) {
@@ -135,43 +134,17 @@ func (s *story) disturb(net *lab.Network, agents []*agent) {
 		default:
 			for _, a := range agents {
 				if s.rng.IntN(3) == 0 {
-					a.proc.Kill()
+					a.Proc.Kill()
 				}
 			}
 			s.wait(1500)
 			for _, a := range agents {
-				if !a.proc.Running() {
-					a.start()
+				if !a.Proc.Running() {
+					a.Start()
 				}
 			}
 		}
 	}
-}
-
-// oneCluster returns nil if all devices are members of one cluster with a leader. Two clusters fail
-// the test at once.
-func oneCluster(agents []*agent) error {
-	ids := map[string]bool{}
-	var missing []string
-	for _, a := range agents {
-		st, err := a.status()
-		if err != nil {
-			return err
-		}
-		if st.Cluster.ID != "" {
-			ids[st.Cluster.ID] = true
-		}
-		if st.Node.State != "member" || st.Cluster.Leader == "" {
-			missing = append(missing, fmt.Sprintf("%s is %s of %q, leader %q: %+v", a.name(), st.Node.State, st.Cluster.ID, st.Cluster.Leader, st.Findings))
-		}
-	}
-	if len(ids) > 1 {
-		agents[0].t.Fatalf("%d clusters were founded: %v", len(ids), ids)
-	}
-	if missing != nil {
-		return errors.New(strings.Join(missing, "\n"))
-	}
-	return nil
 }
 
 // The status tells what a founding waits for, and how to end the wait. The command init refuses to
@@ -180,19 +153,19 @@ func TestFoundingSaysWhatItWaitsFor(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
 	key := seal.NewKey()
-	var agents []*agent
+	var agents []*Agent
 	for i := range 3 {
-		a := newAgent(t, net, i+1, "EDGERAFT_BOOTSTRAP_EXPECT=3", "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521")
-		if err := seal.WriteKeyFile(filepath.Join(a.dir, "cluster.key"), key, false); err != nil {
+		a := NewAgent(t, net, i+1, "EDGERAFT_BOOTSTRAP_EXPECT=3", "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521")
+		if err := seal.WriteKeyFile(filepath.Join(a.Dir, "cluster.key"), key, false); err != nil {
 			t.Fatal(err)
 		}
 		agents = append(agents, a)
 	}
-	agents[2].start()
-	agents[0].start()
-	for _, a := range []*agent{agents[0], agents[2]} {
-		lab.Eventually(t, a.name()+" says that one device is missing", 30*time.Second*slowness, func() error {
-			st, err := a.status()
+	agents[2].Start()
+	agents[0].Start()
+	for _, a := range []*Agent{agents[0], agents[2]} {
+		lab.Eventually(t, a.Name()+" says that one device is missing", 30*time.Second*Slowness, func() error {
+			st, err := a.Status()
 			if err != nil {
 				return err
 			}
@@ -202,20 +175,20 @@ func TestFoundingSaysWhatItWaitsFor(t *testing.T) {
 			return nil
 		})
 	}
-	if out, err := agents[0].cli("", "init"); err == nil || !strings.Contains(err.Error(), "together with others") || !strings.Contains(err.Error(), "remove bootstrap_expect") {
+	if out, err := agents[0].CLI("", "init"); err == nil || !strings.Contains(err.Error(), "together with others") || !strings.Contains(err.Error(), "remove bootstrap_expect") {
 		t.Errorf("init says %q, %v", out, err)
 	}
-	if out, err := agents[1].cli("", "init"); err == nil || !strings.Contains(err.Error(), "together with others") {
+	if out, err := agents[1].CLI("", "init"); err == nil || !strings.Contains(err.Error(), "together with others") {
 		t.Errorf("init without an agent says %q, %v", out, err)
 	}
-	agents[1].start()
-	lab.Eventually(t, "one cluster", time.Minute*slowness, func() error { return oneCluster(agents) })
+	agents[1].Start()
+	lab.Eventually(t, "one cluster", time.Minute*Slowness, func() error { return oneCluster(agents) })
 
 	// A new device from the same image joins at once.
-	agents[1].proc.Kill()
-	if err := os.RemoveAll(filepath.Join(agents[1].dir, "data")); err != nil {
+	agents[1].Proc.Kill()
+	if err := os.RemoveAll(filepath.Join(agents[1].Dir, "data")); err != nil {
 		t.Fatal(err)
 	}
-	agents[1].start()
-	lab.Eventually(t, "one cluster, with the device that was flashed again", time.Minute*slowness, func() error { return oneCluster(agents) })
+	agents[1].Start()
+	lab.Eventually(t, "one cluster, with the device that was flashed again", time.Minute*Slowness, func() error { return oneCluster(agents) })
 }

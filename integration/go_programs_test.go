@@ -18,8 +18,8 @@ type counterBuild struct {
 }
 
 // count runs a build, and returns the sums that it prints, and its log.
-func (a *agent) count(b counterBuild, replay string, args ...string) (sums []int, log string) {
-	cmd := exec.Command(b.binary, append([]string{a.path("s")}, args...)...)
+func count(a *Agent, b counterBuild, replay string, args ...string) (sums []int, log string) {
+	cmd := exec.Command(b.binary, append([]string{a.Path("s")}, args...)...)
 	cmd.Env = append(cmd.Environ(), replay)
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
@@ -35,16 +35,16 @@ func (a *agent) count(b counterBuild, replay string, args ...string) (sums []int
 // that the last caller saw, or fails for a reason, with a way out that works.
 func TestEditedGoPrograms(t *testing.T) {
 	t.Parallel()
-	if emulated() {
+	if Emulated() {
 		t.Skip("not a matter of the processor")
 	}
-	c := releasedCluster(t, "")
+	c := ReleasedCluster(t, "")
 	source, err := os.ReadFile("testdata/counter.go")
 	if err != nil {
 		t.Fatal(err)
 	}
 	edited := func(old, edit string, step int) counterBuild {
-		return counterBuild{c.agents[0].compile("counter", strings.Replace(string(source), old, edit, 1)), step}
+		return counterBuild{compile(c.Agents[0], "counter", strings.Replace(string(source), old, edit, 1)), step}
 	}
 	builds := []counterBuild{edited("", "", 1), edited("counter: ", "rebuilt: ", 1), edited("step   = 1", "step = 10", 10)}
 	wayOut := regexp.MustCompile(`EDGERAFT_REPLAY=\S+`)
@@ -55,12 +55,12 @@ func TestEditedGoPrograms(t *testing.T) {
 		wasCut := false
 		refusals := 0
 		for run := range *programSeeds {
-			a := c.agents[random.IntN(3)]
+			a := c.Agents[random.IntN(3)]
 			b := builds[random.IntN(3)]
 			commands := []string{"p", "pppp", "c", "pc", "cpp", "pcc"}[random.IntN(6)]
-			victims := [][]string{nil, {"0"}, {strconv.Itoa(a.proc.PID()), "0"}}[random.IntN(3)]
+			victims := [][]string{nil, {"0"}, {strconv.Itoa(a.Proc.PID()), "0"}}[random.IntN(3)]
 			args := append([]string{kind, commands}, victims...)
-			sums, log := a.count(b, "", args...)
+			sums, log := count(a, b, "", args...)
 			unrecorded := wasCut && b != last
 			differs := kind != "small" && b.step != last.step
 			for round := 0; wayOut.MatchString(log); round++ {
@@ -71,11 +71,11 @@ func TestEditedGoPrograms(t *testing.T) {
 					t.Fatalf("%s, run %d is refused without a reason: %s", kind, run, log)
 				}
 				if random.IntN(2) == 0 {
-					a.count(last, "", kind, "")
-				} else if accepted, _ := a.count(b, wayOut.FindString(log), kind, ""); len(accepted) == 1 {
+					count(a, last, "", kind, "")
+				} else if accepted, _ := count(a, b, wayOut.FindString(log), kind, ""); len(accepted) == 1 {
 					seen = accepted[0]
 				}
-				sums, log = a.count(b, "", args...)
+				sums, log = count(a, b, "", args...)
 			}
 			if len(sums) != 1+len(commands) || sums[0] != seen {
 				t.Fatalf("%s, run %d has the sums %v, and the last caller saw %d: %s", kind, run, sums, seen, log)
@@ -83,8 +83,8 @@ func TestEditedGoPrograms(t *testing.T) {
 			seen = sums[len(commands)]
 			last = b
 			if wasCut = len(victims) == 2; wasCut {
-				_ = a.proc.Wait(10 * time.Second * slowness) // it reports the signal
-				a.start()
+				_ = a.Proc.Wait(10 * time.Second * Slowness) // it reports the signal
+				a.Start()
 			}
 		}
 		t.Logf("%s: %d refusals in %d runs", kind, refusals, *programSeeds)

@@ -16,14 +16,14 @@ import (
 func TestDamagedStorageHeals(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := &cluster{t: t, net: net}
+	c := &Cluster{T: t, Net: net}
 	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1,
+		c.Agents = append(c.Agents, NewAgent(t, net, i+1,
 			"EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521"))
 	}
-	c.form()
+	c.Form()
 	for i := range 100 {
-		c.agents[i%3].must("put", fmt.Sprint("key/", i), "before")
+		c.Agents[i%3].Must("put", fmt.Sprint("key/", i), "before")
 	}
 	for round, harm := range []struct {
 		what string
@@ -34,37 +34,37 @@ func TestDamagedStorageHeals(t *testing.T) {
 		{"all of it is zeros", func(database string) error { return overwrite(database, 0, 1, 0) }},
 		{"it is cut short", func(database string) error { return os.Truncate(database, 20_000) }},
 	} {
-		victim := c.agents[round%3]
+		victim := c.Agents[round%3]
 		if round%2 == 0 {
-			victim = c.awaitLeader(c.agents)
+			victim = c.AwaitLeader(c.Agents)
 		}
-		st, err := victim.status()
+		st, err := victim.Status()
 		if err != nil {
 			t.Fatal(err)
 		}
 		old := st.Node.ID
-		victim.proc.Kill()
-		if err := harm.do(filepath.Join(victim.dir, "data", "log.db")); err != nil {
+		victim.Proc.Kill()
+		if err := harm.do(filepath.Join(victim.Dir, "data", "log.db")); err != nil {
 			t.Fatal(err)
 		}
-		victim.start()
-		c.awaitPlace(victim, old, harm.what)
+		victim.Start()
+		awaitPlace(c, victim, old, harm.what)
 		if round == 0 {
-			victim.awaitFinding("storage_kept", "has healed")
+			victim.AwaitFinding("storage_kept", "has healed")
 		}
-		c.agents[(round+1)%3].must("put", fmt.Sprint("round/", round), "after")
-		if got := victim.must("list", "--json"); got != c.others(victim)[0].must("list", "--json") {
+		c.Agents[(round+1)%3].Must("put", fmt.Sprint("round/", round), "after")
+		if got := victim.Must("list", "--json"); got != c.Others(victim)[0].Must("list", "--json") {
 			t.Errorf("%s: the states differ", harm.what)
 		}
 	}
 }
 
 // awaitPlace waits until all devices know three voters and no longer list the old ID.
-func (c *cluster) awaitPlace(victim *agent, old, what string) {
-	c.t.Helper()
-	for _, a := range c.agents {
-		lab.Eventually(c.t, fmt.Sprintf("%s: %s sees %s in its own place", what, a.name(), victim.name()), 90*time.Second*slowness, func() error {
-			st, err := a.status()
+func awaitPlace(c *Cluster, victim *Agent, old, what string) {
+	c.T.Helper()
+	for _, a := range c.Agents {
+		lab.Eventually(c.T, fmt.Sprintf("%s: %s sees %s in its own place", what, a.Name(), victim.Name()), 90*time.Second*Slowness, func() error {
+			st, err := a.Status()
 			if err != nil {
 				return err
 			}

@@ -12,10 +12,10 @@ import (
 )
 
 // awaitHistory waits until the output of `edgeraft history` matches a pattern, and returns it.
-func (a *agent) awaitHistory(pattern string) (screen string) {
-	a.t.Helper()
-	lab.Eventually(a.t, "the history of "+a.name(), time.Minute*slowness, func() error {
-		screen, _ = a.cli("", "history") // the agent may still be starting
+func awaitHistory(a *Agent, pattern string) (screen string) {
+	a.T.Helper()
+	lab.Eventually(a.T, "the history of "+a.Name(), time.Minute*Slowness, func() error {
+		screen, _ = a.CLI("", "history") // the agent may still be starting
 		if !regexp.MustCompile(pattern).MatchString(screen) {
 			return fmt.Errorf("no %q in\n%s", pattern, screen)
 		}
@@ -26,31 +26,31 @@ func (a *agent) awaitHistory(pattern string) (screen string) {
 
 func TestHistoryTellsOfTheWholeHouse(t *testing.T) {
 	t.Parallel()
-	c := quietCluster(t)
-	survivor := c.agents[0]
-	c.net.Start(survivor.i, lab.Command{Name: "wiki", Env: survivor.env, Args: append(slices.Clone(program), "lock", "--restart", "wiki", "--", "false")})
-	survivor.awaitHistory("wiki: still failing")
+	c := QuietCluster(t)
+	survivor := c.Agents[0]
+	c.Net.Start(survivor.Number, lab.Command{Name: "wiki", Env: survivor.Env, Args: append(slices.Clone(Program), "lock", "--restart", "wiki", "--", "false")})
+	awaitHistory(survivor, "wiki: still failing")
 
-	for _, a := range c.others(survivor) {
-		a.proc.Kill()
+	for _, a := range c.Others(survivor) {
+		a.Proc.Kill()
 	}
-	survivor.awaitHistory("has lost contact")
-	for _, a := range c.others(survivor) {
-		a.start()
+	awaitHistory(survivor, "has lost contact")
+	for _, a := range c.Others(survivor) {
+		a.Start()
 	}
-	for _, a := range c.agents {
-		if screen := a.awaitHistory("had no quorum for"); strings.Contains(screen, "power cut") {
-			t.Errorf("one device stayed on, but %s says:\n%s", a.name(), screen)
+	for _, a := range c.Agents {
+		if screen := awaitHistory(a, "had no quorum for"); strings.Contains(screen, "power cut") {
+			t.Errorf("one device stayed on, but %s says:\n%s", a.Name(), screen)
 		}
 	}
 
-	for _, a := range c.agents {
-		a.proc.Kill()
+	for _, a := range c.Agents {
+		a.Proc.Kill()
 	}
-	for _, a := range c.agents {
-		a.start()
+	for _, a := range c.Agents {
+		a.Start()
 	}
-	for _, a := range c.agents {
-		a.awaitHistory("as after a power cut")
+	for _, a := range c.Agents {
+		awaitHistory(a, "as after a power cut")
 	}
 }

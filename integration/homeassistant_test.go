@@ -1,12 +1,9 @@
 package integration
 
 import (
-	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -15,101 +12,55 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-// homeState is the topic of all states.
-const homeState = "edgeraft/default/home/state"
-
-// retained returns the retained messages of the broker by topic.
-func (b *broker) retained() map[string]string {
-	b.t.Helper()
-	// The client can deadlock if its second ends within a message (issue 3175 of Mosquitto). The caller asks again.
-	ctx, cancel := context.WithTimeout(b.t.Context(), 10*time.Second)
-	defer cancel()
-	args := []string{"netns", "exec", b.net.Namespace(b.i), "mosquitto_sub", "-h", cmp.Or(b.host, "127.0.0.1"), "-t", "#",
-		"--retained-only", "-F", "%t %p", "-W", "1"}
-	out, _ := exec.CommandContext(ctx, "ip", append(args, b.login...)...).Output() // it ends with an error after the second
-	all := map[string]string{}
-	for line := range strings.Lines(string(out)) {
-		topic, payload, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
-		all[topic] = payload
-	}
-	return all
-}
-
-// awaitHome waits until Home Assistant would show these states, by the ends of their keys.
-func (b *broker) awaitHome(want map[string]any) (all map[string]string) {
-	b.t.Helper()
-	lab.Eventually(b.t, fmt.Sprintf("the broker has %v", want), 60*time.Second*slowness, func() error {
-		all = b.retained()
-		var state map[string]any
-		if err := json.Unmarshal([]byte(all[homeState]), &state); err != nil {
-			return fmt.Errorf("%v: %w", all, err)
-		}
-		for key, value := range want {
-			if state[key] != value {
-				return fmt.Errorf("%s is %v: %v", key, state[key], state)
-			}
-		}
-		// The state may arrive before the messages that describe its devices.
-		for key := range state {
-			device := key[:strings.LastIndex(key, "-")]
-			if all["homeassistant/device/edgeraft-default/"+device+"/config"] == "" {
-				return fmt.Errorf("%s is not described: %v", device, all)
-			}
-		}
-		return nil
-	})
-	return all
-}
-
 // Home Assistant shows devices and services: one device publishes them, another takes over without a
 // gap, and without a majority they are not available. A broker that starts late harms nothing.
 func TestHomeAssistant(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "mosquitto_sub", "mosquitto-clients")
 	net := lab.New(t, 4)
-	b := newBroker(t, net, 4, false)
-	c := &cluster{t: t, net: net}
+	b := NewBroker(t, net, 4, false)
+	c := &Cluster{T: t, Net: net}
 	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1, "EDGERAFT_HOME_ASSISTANT=mqtt://anyone:secret@"+net.Addr(4)))
+		c.Agents = append(c.Agents, NewAgent(t, net, i+1, "EDGERAFT_HOME_ASSISTANT=mqtt://anyone:secret@"+net.Addr(4)))
 	}
-	detectRaces(c.agents...)
-	formOf(t, c.agents...)
-	b.start()
-	leader := c.awaitLeader(c.agents)
-	other := c.others(leader)[0]
-	boiler := net.Start(other.i, lab.Command{Name: "a service", Args: append(program[:len(program):len(program)], "lock", "boiler", "--", "sleep", "1000"), Env: other.env})
+	DetectRaces(c.Agents...)
+	FormOf(t, c.Agents...)
+	b.Start()
+	leader := c.AwaitLeader(c.Agents)
+	other := c.Others(leader)[0]
+	boiler := net.Start(other.Number, lab.Command{Name: "a service", Args: append(Program[:len(Program):len(Program)], "lock", "boiler", "--", "sleep", "1000"), Env: other.Env})
 	const service = "service-626f696c6572" // boiler in hexadecimal digits
-	id := map[*agent]string{}
-	for _, a := range c.agents {
-		st, err := a.status()
+	id := map[*Agent]string{}
+	for _, a := range c.Agents {
+		st, err := a.Status()
 		if err != nil {
 			t.Fatal(err)
 		}
 		id[a] = st.Node.ID
 	}
-	all := b.awaitHome(map[string]any{
-		"cluster-problem": "OFF", service + "-device": other.name(),
+	all := awaitHome(b, map[string]any{
+		"cluster-problem": "OFF", service + "-device": other.Name(),
 		id[leader] + "-alive": "ON", id[leader] + "-leads": "ON", id[other] + "-alive": "ON", id[other] + "-leads": "OFF",
 	})
 	checkDiscovery(t, all, 1+3+1)
 	boiler.Kill()
-	b.awaitHome(map[string]any{service + "-state": "stopped", service + "-device": "no device"})
+	awaitHome(b, map[string]any{service + "-state": "stopped", service + "-device": "no device"})
 
-	var available collector
+	var available Collector
 	net.Start(4, lab.Command{Name: "a subscriber", Args: []string{"mosquitto_sub", "-h", "127.0.0.1", "-t", "edgeraft/default/home/available"}, Stdout: &available})
-	leader.proc.Kill()
-	next := c.awaitLeader(c.others(leader))
-	b.awaitHome(map[string]any{id[leader] + "-alive": "OFF", id[leader] + "-leads": "OFF", id[next] + "-leads": "ON"})
-	for _, a := range c.others(leader) {
+	leader.Proc.Kill()
+	next := c.AwaitLeader(c.Others(leader))
+	awaitHome(b, map[string]any{id[leader] + "-alive": "OFF", id[leader] + "-leads": "OFF", id[next] + "-leads": "ON"})
+	for _, a := range c.Others(leader) {
 		if a != next {
-			a.proc.Kill()
+			a.Proc.Kill()
 		}
 	}
-	lab.Eventually(t, "nothing is available without a majority, and the takeover had no gap", 90*time.Second*slowness, func() error {
-		if said := strings.Join(available.lines(), ""); !strings.HasSuffix(said, "offline\n") || strings.Count(said, "offline") != 1 {
+	lab.Eventually(t, "nothing is available without a majority, and the takeover had no gap", 90*time.Second*Slowness, func() error {
+		if said := strings.Join(available.Lines(), ""); !strings.HasSuffix(said, "offline\n") || strings.Count(said, "offline") != 1 {
 			return fmt.Errorf("%q", said)
 		}
-		if state := b.retained()[homeState]; state != "" {
+		if state := retained(b)[homeState]; state != "" {
 			return fmt.Errorf("the broker keeps a stale state: %s", state)
 		}
 		return nil

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -16,58 +15,6 @@ import (
 
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
-
-// Exit codes of the command line, as documented in its help.
-const (
-	exitNo    = 1
-	exitUsage = 2
-)
-
-// newLoneAgent prepares an agent without discovery on the loopback address, so that it needs
-// neither a virtual network nor root.
-func newLoneAgent(t *testing.T, settings ...string) *agent {
-	t.Helper()
-	return newAgent(t, nil, 1, append([]string{"EDGERAFT_DISCOVERY=off", "EDGERAFT_UDP_LISTEN=127.0.0.1:0"}, settings...)...)
-}
-
-func (a *agent) path(name string) string { return filepath.Join(a.dir, name) }
-
-// startAlone starts the agent without a virtual network.
-func (a *agent) startAlone() {
-	a.t.Helper()
-	a.proc = lab.Start(a.t, lab.Command{Name: "the agent", Args: append(program, "run"), Env: a.env})
-	lab.Eventually(a.t, "the agent answers", 10*time.Second*slowness, func() error {
-		_, err := a.status()
-		return err
-	})
-}
-
-// refuses checks that the agent does not start, that it exits with this code, and that its message
-// has each text of want.
-func (a *agent) refuses(code int, want ...string) {
-	a.t.Helper()
-	a.fails([]string{"run"}, code, want...)
-}
-
-// fails is refuses for any command.
-func (a *agent) fails(args []string, code int, want ...string) {
-	a.t.Helper()
-	_, err := a.cli("", args...)
-	var exit *exec.ExitError
-	if !errors.As(err, &exit) || exit.ExitCode() != code {
-		a.t.Errorf("want exit code %d, got: %v", code, err)
-		return
-	}
-	said := err.Error()
-	for _, w := range want {
-		if !strings.Contains(said, w) {
-			a.t.Errorf("want %q in: %s", w, said)
-		}
-	}
-	if strings.Contains(said, "goroutine ") || strings.Contains(said, "panic") || len(said) > 8<<10 {
-		a.t.Errorf("that is no message for people: %.8000s", said)
-	}
-}
 
 func TestBadConfiguration(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -86,27 +33,27 @@ func TestBadConfiguration(t *testing.T) {
 		"many problems":      {strings.Repeat("x", 10) + " = 1\n" + manyKeys(200), []string{"more"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := newLoneAgent(t)
-			if err := os.WriteFile(a.path("edgeraft.toml"), []byte(c.text), 0o600); err != nil {
+			a := NewLoneAgent(t)
+			if err := os.WriteFile(a.Path("edgeraft.toml"), []byte(c.text), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			a.refuses(exitUsage, c.want...)
-			if _, err := os.Stat(a.path("data")); err == nil {
+			refuses(a, ExitUsage, c.want...)
+			if _, err := os.Stat(a.Path("data")); err == nil {
 				t.Error("it made a data directory all the same")
 			}
 		})
 	}
 	t.Run("a directory", func(t *testing.T) {
-		a := newLoneAgent(t, "EDGERAFT_CONFIG="+t.TempDir())
-		a.refuses(exitUsage, "directory")
+		a := NewLoneAgent(t, "EDGERAFT_CONFIG="+t.TempDir())
+		refuses(a, ExitUsage, "directory")
 	})
 	t.Run("no such file", func(t *testing.T) {
-		a := newLoneAgent(t, "EDGERAFT_CONFIG=/no/such/file")
-		a.refuses(exitUsage, "/no/such/file")
+		a := NewLoneAgent(t, "EDGERAFT_CONFIG=/no/such/file")
+		refuses(a, ExitUsage, "/no/such/file")
 	})
 	t.Run("an unknown variable", func(t *testing.T) {
-		a := newLoneAgent(t, "EDGERAFT_DATA_DRI=/x")
-		a.refuses(exitUsage, "EDGERAFT_DATA_DRI")
+		a := NewLoneAgent(t, "EDGERAFT_DATA_DRI=/x")
+		refuses(a, ExitUsage, "EDGERAFT_DATA_DRI")
 	})
 }
 
@@ -125,9 +72,9 @@ func TestBadDatabase(t *testing.T) {
 	}{
 		"a newer format": {func(t *testing.T, database, _ string) { formatOfTheFuture(t, database) }, []string{"newer edgeraft"}},
 		"the identity of another device": {func(t *testing.T, _, identity string) {
-			other := newLoneAgent(t)
-			other.must("init")
-			file, err := os.ReadFile(other.path("data/identity"))
+			other := NewLoneAgent(t)
+			other.Must("init")
+			file, err := os.ReadFile(other.Path("data/identity"))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -137,58 +84,41 @@ func TestBadDatabase(t *testing.T) {
 		}, []string{"different devices"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := newLoneAgent(t)
-			a.must("init")
-			c.spoil(t, a.path("data/log.db"), a.path("data/identity"))
-			a.refuses(exitNo, append(c.want, a.path("data"))...)
-			a.refuses(exitNo, c.want...) // the first refusal must not change the files
+			a := NewLoneAgent(t)
+			a.Must("init")
+			c.spoil(t, a.Path("data/log.db"), a.Path("data/identity"))
+			refuses(a, ExitNo, append(c.want, a.Path("data"))...)
+			refuses(a, ExitNo, c.want...) // the first refusal must not change the files
 		})
 	}
 	t.Run("of another cluster", func(t *testing.T) {
-		a := newLoneAgent(t)
-		a.must("init")
-		a.env = append(a.env, "EDGERAFT_CLUSTER=other")
-		a.refuses(exitNo, `"default"`, `"other"`, "another cluster")
+		a := NewLoneAgent(t)
+		a.Must("init")
+		a.Env = append(a.Env, "EDGERAFT_CLUSTER=other")
+		refuses(a, ExitNo, `"default"`, `"other"`, "another cluster")
 	})
 	t.Run("without its identity file", func(t *testing.T) {
-		a := newLoneAgent(t)
-		a.must("init")
-		before, err := os.ReadFile(a.path("data/identity"))
+		a := NewLoneAgent(t)
+		a.Must("init")
+		before, err := os.ReadFile(a.Path("data/identity"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := os.Remove(a.path("data/identity")); err != nil {
+		if err := os.Remove(a.Path("data/identity")); err != nil {
 			t.Fatal(err)
 		}
-		a.startAlone()
-		if after, err := os.ReadFile(a.path("data/identity")); err != nil || !bytes.Equal(before, after) {
+		a.StartAlone()
+		if after, err := os.ReadFile(a.Path("data/identity")); err != nil || !bytes.Equal(before, after) {
 			t.Errorf("the identity was %s and is %s, %v", before, after, err)
 		}
 	})
 	t.Run("a file for a directory", func(t *testing.T) {
-		a := newLoneAgent(t)
-		if err := os.WriteFile(a.path("data"), []byte("x"), 0o600); err != nil {
+		a := NewLoneAgent(t)
+		if err := os.WriteFile(a.Path("data"), []byte("x"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		a.refuses(exitNo, a.path("data"), "directory")
+		refuses(a, ExitNo, a.Path("data"), "directory")
 	})
-}
-
-// change damages the database with a function on its bytes.
-func change(f func([]byte) []byte) func(*testing.T, string, string) {
-	return func(t *testing.T, database, _ string) {
-		b, err := os.ReadFile(database)
-		if err != nil {
-			t.Fatal(err)
-		}
-		spoilt := f(b)
-		if bytes.Equal(spoilt, b) {
-			t.Fatal("nothing was spoilt")
-		}
-		if err := os.WriteFile(database, spoilt, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
 }
 
 func TestBadKeyFile(t *testing.T) {
@@ -203,12 +133,12 @@ func TestBadKeyFile(t *testing.T) {
 		"that is a named pipe": {func(path string) error { return errors.Join(os.Remove(path), syscall.Mkfifo(path, 0o600)) }, "regular file"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := newLoneAgent(t)
-			a.must("init")
-			if err := c.spoil(a.path("cluster.key")); err != nil {
+			a := NewLoneAgent(t)
+			a.Must("init")
+			if err := c.spoil(a.Path("cluster.key")); err != nil {
 				t.Fatal(err)
 			}
-			a.refuses(exitNo, a.path("cluster.key"), c.want)
+			refuses(a, ExitNo, a.Path("cluster.key"), c.want)
 		})
 	}
 }
@@ -216,9 +146,9 @@ func TestBadKeyFile(t *testing.T) {
 // A second agent cannot use the data directory, the socket or the port of another process. The
 // first process continues.
 func TestTwoAgents(t *testing.T) {
-	first := newLoneAgent(t)
-	first.must("init")
-	first.startAlone()
+	first := NewLoneAgent(t)
+	first.Must("init")
+	first.StartAlone()
 	port, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -228,77 +158,77 @@ func TestTwoAgents(t *testing.T) {
 		settings []string
 		want     string
 	}{
-		"on one data directory": {[]string{"EDGERAFT_CONFIG=" + first.path("edgeraft.toml")}, "another agent is using this directory"},
-		"on one socket":         {[]string{"EDGERAFT_SOCKET=" + first.path("s")}, "another agent is serving this socket"},
+		"on one data directory": {[]string{"EDGERAFT_CONFIG=" + first.Path("edgeraft.toml")}, "another agent is using this directory"},
+		"on one socket":         {[]string{"EDGERAFT_SOCKET=" + first.Path("s")}, "another agent is serving this socket"},
 		"on one port":           {[]string{"EDGERAFT_UDP_LISTEN=" + port.LocalAddr().String()}, "udp.listen"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			second := newLoneAgent(t)
-			second.must("init")
-			second.env = append(second.env, c.settings...)
-			second.refuses(exitNo, c.want)
-			if _, err := first.propose("the first still works"); err != nil {
+			second := NewLoneAgent(t)
+			second.Must("init")
+			second.Env = append(second.Env, c.settings...)
+			refuses(second, ExitNo, c.want)
+			if _, err := first.Propose("the first still works"); err != nil {
 				t.Error(err)
 			}
 		})
 	}
-	first.proc.Terminate(10 * time.Second * slowness)
+	first.Proc.Terminate(10 * time.Second * Slowness)
 }
 
 func TestSocketPaths(t *testing.T) {
 	const longest = 107 // in bytes, unix(7)
-	place := func(t *testing.T, length int) *agent {
+	place := func(t *testing.T, length int) *Agent {
 		dir, err := os.MkdirTemp("", "er") // the test's own directory may have too long a path
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { os.RemoveAll(dir) })
 		path := filepath.Join(dir, strings.Repeat("s", length-len(dir)-1))
-		return newLoneAgent(t, "EDGERAFT_SOCKET="+path)
+		return NewLoneAgent(t, "EDGERAFT_SOCKET="+path)
 	}
-	put := func(a *agent) {
-		a.proc = lab.Start(a.t, lab.Command{Name: "the agent", Args: append(program, "run"), Env: a.env})
-		lab.Eventually(a.t, "the agent commits", 10*time.Second*slowness, func() error {
-			_, err := a.cli("", "put", "a", "b")
+	put := func(a *Agent) {
+		a.Proc = lab.Start(a.T, lab.Command{Name: "the agent", Args: append(Program, "run"), Env: a.Env})
+		lab.Eventually(a.T, "the agent commits", 10*time.Second*Slowness, func() error {
+			_, err := a.CLI("", "put", "a", "b")
 			return err
 		})
 	}
 	t.Run("the longest", func(t *testing.T) {
 		a := place(t, longest)
-		a.must("init")
+		a.Must("init")
 		put(a)
 	})
 	t.Run("one byte longer", func(t *testing.T) {
-		place(t, longest+1).refuses(exitUsage, "107")
+		refuses(place(t, longest+1), ExitUsage, "107")
 	})
 	t.Run("in the data directory, and again after a kill", func(t *testing.T) {
-		a := newLoneAgent(t)
-		a.env = append(a.env, "EDGERAFT_SOCKET="+a.path("data/s"))
-		a.must("init")
+		a := NewLoneAgent(t)
+		a.Env = append(a.Env, "EDGERAFT_SOCKET="+a.Path("data/s"))
+		a.Must("init")
 		put(a)
-		a.proc.Kill()
+		a.Proc.Kill()
 		put(a)
 	})
 	t.Run("a file in its place", func(t *testing.T) {
-		a := newLoneAgent(t)
-		if err := os.WriteFile(a.path("s"), []byte("precious"), 0o600); err != nil {
+		a := NewLoneAgent(t)
+		if err := os.WriteFile(a.Path("s"), []byte("precious"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		a.refuses(exitNo, "not a socket")
-		if b, err := os.ReadFile(a.path("s")); err != nil || string(b) != "precious" {
+		refuses(a, ExitNo, "not a socket")
+		if b, err := os.ReadFile(a.Path("s")); err != nil || string(b) != "precious" {
 			t.Errorf("the file is %q now, %v", b, err)
 		}
 	})
 	t.Run("something else answers", func(t *testing.T) {
-		a := newLoneAgent(t)
-		l, err := net.Listen("unix", a.path("s"))
+		a := NewLoneAgent(t)
+		l, err := net.Listen("unix", a.Path("s"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		server := &http.Server{Handler: http.NotFoundHandler()}
 		defer server.Close()
 		go func() { _ = server.Serve(l) }() // returns ErrServerClosed
-		a.refuses(exitNo, "serving this socket")
-		a.fails([]string{"status"}, exitNo, "is the socket an edgeraft agent's?")
+		refuses(a, ExitNo, "serving this socket")
+		a.Fails([]string{"status"}, ExitNo, "is the socket an edgeraft agent's?")
 	})
 }

@@ -14,7 +14,7 @@ import (
 
 // The neighbour is this test binary in another network namespace.
 func init() {
-	if os.Getenv(envRole) != roleNeighbour {
+	if os.Getenv(EnvRole) != roleNeighbour {
 		return
 	}
 	if err := neighbour(os.Args[1], os.Args[2:]); err != nil {
@@ -189,3 +189,14 @@ func readDatagrams(b []byte) [][]byte {
 	}
 	return all
 }
+
+const (
+	roleNeighbour = "neighbour"
+	agentPort     = 7521
+	// neighbourDevice is the number of the attacking device, which has no key.
+	neighbourDevice = 4
+	// floodFor is the duration of a flood. floodMemory is the allowed growth of an agent's memory
+	// in bytes.
+	floodFor    = 3 * time.Second
+	floodMemory = 16 << 20
+)

@@ -23,20 +23,9 @@ import (
 	"github.com/edgeraft/edgeraft/internal/seal"
 )
 
-const (
-	roleNeighbour = "neighbour"
-	agentPort     = 7521
-	// neighbourDevice is the number of the attacking device, which has no key.
-	neighbourDevice = 4
-	// floodFor is the duration of a flood. floodMemory is the allowed growth of an agent's memory
-	// in bytes.
-	floodFor    = 3 * time.Second
-	floodMemory = 16 << 20
-)
-
 // siege is a cluster under load, with an attacker on the same network.
 type siege struct {
-	*cluster
+	*Cluster
 	dir      string
 	captured [][]byte
 	files    int
@@ -45,7 +34,7 @@ type siege struct {
 // attack sends datagrams to the targets, by default to all agents. If rounds is 0, the attack lasts
 // until the caller kills the returned process.
 func (s *siege) attack(rounds int, datagrams [][]byte, targets ...string) *lab.Process {
-	s.t.Helper()
+	s.T.Helper()
 	s.files++
 	file := filepath.Join(s.dir, fmt.Sprint("datagrams-", s.files))
 	var content []byte
@@ -53,18 +42,18 @@ func (s *siege) attack(rounds int, datagrams [][]byte, targets ...string) *lab.P
 		content = appendDatagram(content, d)
 	}
 	if err := os.WriteFile(file, content, 0o600); err != nil {
-		s.t.Fatal(err)
+		s.T.Fatal(err)
 	}
 	if len(targets) == 0 {
-		for _, a := range s.agents {
-			targets = append(targets, fmt.Sprintf("%s:%d", s.net.Addr(a.i), agentPort))
+		for _, a := range s.Agents {
+			targets = append(targets, fmt.Sprintf("%s:%d", s.Net.Addr(a.Number), agentPort))
 		}
 	}
-	p := s.net.Start(neighbourDevice, lab.Command{Name: "the neighbour",
-		Args: append([]string{os.Args[0], "send", fmt.Sprint(rounds), file}, targets...), Env: []string{envRole + "=" + roleNeighbour}})
+	p := s.Net.Start(neighbourDevice, lab.Command{Name: "the neighbour",
+		Args: append([]string{os.Args[0], "send", fmt.Sprint(rounds), file}, targets...), Env: []string{EnvRole + "=" + roleNeighbour}})
 	if rounds > 0 {
 		if err := p.Wait(30 * time.Second); err != nil {
-			s.t.Fatalf("the neighbour: %v\n%s", err, p.Log())
+			s.T.Fatalf("the neighbour: %v\n%s", err, p.Log())
 		}
 	}
 	return p
@@ -72,33 +61,33 @@ func (s *siege) attack(rounds int, datagrams [][]byte, targets ...string) *lab.P
 
 // attackFrom sends datagrams to all agents once, with a forged source address.
 func (s *siege) attackFrom(source string, datagrams [][]byte) {
-	s.t.Helper()
+	s.T.Helper()
 	var content []byte
 	for _, d := range datagrams {
 		content = appendDatagram(content, d)
 	}
 	file := filepath.Join(s.dir, "spoofed")
 	if err := os.WriteFile(file, content, 0o600); err != nil {
-		s.t.Fatal(err)
+		s.T.Fatal(err)
 	}
 	argv := []string{os.Args[0], "spoof", "1", file, source}
-	for _, a := range s.agents {
-		argv = append(argv, fmt.Sprintf("%s:%d", s.net.Addr(a.i), agentPort))
+	for _, a := range s.Agents {
+		argv = append(argv, fmt.Sprintf("%s:%d", s.Net.Addr(a.Number), agentPort))
 	}
-	p := s.net.Start(neighbourDevice, lab.Command{Name: "the neighbour", Args: argv, Env: []string{envRole + "=" + roleNeighbour}})
+	p := s.Net.Start(neighbourDevice, lab.Command{Name: "the neighbour", Args: argv, Env: []string{EnvRole + "=" + roleNeighbour}})
 	if err := p.Wait(30 * time.Second); err != nil {
-		s.t.Fatalf("the neighbour: %v\n%s", err, p.Log())
+		s.T.Fatalf("the neighbour: %v\n%s", err, p.Log())
 	}
 }
 
 // listen records datagrams on device 1 until it has enough of them.
 func (s *siege) listen(enough int) {
-	s.t.Helper()
+	s.T.Helper()
 	file := filepath.Join(s.dir, "captured")
-	p := s.net.Start(1, lab.Command{Name: "the eavesdropper", Args: []string{os.Args[0], "capture", file},
-		Env: []string{envRole + "=" + roleNeighbour}})
+	p := s.Net.Start(1, lab.Command{Name: "the eavesdropper", Args: []string{os.Args[0], "capture", file},
+		Env: []string{EnvRole + "=" + roleNeighbour}})
 	defer p.Kill()
-	lab.Eventually(s.t, "traffic is captured", 30*time.Second, func() error {
+	lab.Eventually(s.T, "traffic is captured", 30*time.Second, func() error {
 		content, err := os.ReadFile(file)
 		if err != nil {
 			return err
@@ -112,12 +101,12 @@ func (s *siege) listen(enough int) {
 
 // dropped returns each agent's total of dropped packets for the given reasons.
 func (s *siege) dropped(reasons ...string) []uint64 {
-	s.t.Helper()
-	counts := make([]uint64, len(s.agents))
-	for i, a := range s.agents {
-		st, err := a.status()
+	s.T.Helper()
+	counts := make([]uint64, len(s.Agents))
+	for i, a := range s.Agents {
+		st, err := a.Status()
 		if err != nil {
-			s.t.Fatal(err)
+			s.T.Fatal(err)
 		}
 		for _, r := range reasons {
 			counts[i] += st.Traffic.Dropped[r]
@@ -129,8 +118,8 @@ func (s *siege) dropped(reasons ...string) []uint64 {
 // counts checks that each agent's total of dropped packets for the given reasons has grown by at
 // least least.
 func (s *siege) counts(what string, before []uint64, least uint64, reasons ...string) {
-	s.t.Helper()
-	lab.Eventually(s.t, fmt.Sprintf("%s: %d more of %v are counted on each agent", what, least, reasons), 20*time.Second, func() error {
+	s.T.Helper()
+	lab.Eventually(s.T, fmt.Sprintf("%s: %d more of %v are counted on each agent", what, least, reasons), 20*time.Second, func() error {
 		now := s.dropped(reasons...)
 		for i := range now {
 			if now[i] < before[i]+least {
@@ -144,18 +133,18 @@ func (s *siege) counts(what string, before []uint64, least uint64, reasons ...st
 // unharmed checks that the same agents are members and healthy, that they know each other at their
 // own addresses, and that they commit.
 func (s *siege) unharmed(after string) {
-	s.t.Helper()
-	s.awaitProgress(s.agents)
-	for _, a := range s.agents {
-		lab.Eventually(s.t, fmt.Sprintf("after %s %s is healthy", after, a.name()), 30*time.Second, func() error {
-			st, err := a.status()
+	s.T.Helper()
+	s.AwaitProgress(s.Agents)
+	for _, a := range s.Agents {
+		lab.Eventually(s.T, fmt.Sprintf("after %s %s is healthy", after, a.Name()), 30*time.Second, func() error {
+			st, err := a.Status()
 			if err != nil {
 				return err
 			}
 			astray := slices.ContainsFunc(st.Members, func(m api.Member) bool {
-				return strings.HasPrefix(m.Address, s.net.Addr(neighbourDevice)+":")
+				return strings.HasPrefix(m.Address, s.Net.Addr(neighbourDevice)+":")
 			})
-			if (st.Cluster.Leader == "" || st.Answer.NeedsPerson()) || len(st.Members) != len(s.agents) || astray {
+			if (st.Cluster.Leader == "" || st.Answer.NeedsPerson()) || len(st.Members) != len(s.Agents) || astray {
 				return fmt.Errorf("status is %+v", st)
 			}
 			return nil
@@ -164,24 +153,24 @@ func (s *siege) unharmed(after string) {
 }
 
 // memory returns the resident memory of an agent in bytes.
-func (s *siege) memory(a *agent) int {
-	s.t.Helper()
-	return int(lab.Numbers(s.t, fmt.Sprintf("/proc/%d/status", a.proc.PID()))["VmRSS"][0]) << 10
+func (s *siege) memory(a *Agent) int {
+	s.T.Helper()
+	return int(lab.Numbers(s.T, fmt.Sprintf("/proc/%d/status", a.Proc.PID()))["VmRSS"][0]) << 10
 }
 
 // An attacker on the same network without the key cannot harm the cluster.
 func TestHostileNeighbour(t *testing.T) {
-	if emulated() {
+	if Emulated() {
 		t.Skip("NOT TESTED: multicast does not work under user-mode emulation, and memory is the emulator's")
 	}
 	n := lab.New(t, neighbourDevice)
-	s := &siege{cluster: &cluster{t: t, net: n}, dir: t.TempDir()}
+	s := &siege{Cluster: &Cluster{T: t, Net: n}, dir: t.TempDir()}
 	for i := range neighbourDevice - 1 {
-		s.agents = append(s.agents, newAgent(t, n, i+1))
+		s.Agents = append(s.Agents, NewAgent(t, n, i+1))
 	}
-	s.form()
-	s.load = startLoad(t, s.agents)
-	s.awaitProgress(s.agents)
+	s.Form()
+	s.Load = StartLoad(t, s.Agents)
+	s.AwaitProgress(s.Agents)
 	s.listen(200)
 
 	s.randomAndDamaged()
@@ -191,10 +180,10 @@ func TestHostileNeighbour(t *testing.T) {
 	s.flood()
 	s.socket()
 
-	s.load.end()
-	s.check("after all attacks")
-	for _, a := range s.agents {
-		a.proc.Terminate(10 * time.Second)
+	s.Load.End()
+	s.Check("after all attacks")
+	for _, a := range s.Agents {
+		a.Proc.Terminate(10 * time.Second)
 	}
 }
 
@@ -233,13 +222,13 @@ func (s *siege) replayed() {
 	s.unharmed("recorded datagrams")
 
 	again := s.attack(0, s.captured)
-	s.agents[0].proc.Kill()
-	s.agents[0].start()
-	s.awaitProgress(s.agents)
+	s.Agents[0].Proc.Kill()
+	s.Agents[0].Start()
+	s.AwaitProgress(s.Agents)
 	again.Kill()
 	s.unharmed("recorded datagrams to one that restarted")
-	if st, err := s.agents[0].status(); err != nil || st.Traffic.Dropped["no_session"] == 0 {
-		s.t.Errorf("nothing recorded was refused: %+v, %v", st.Traffic, err)
+	if st, err := s.Agents[0].Status(); err != nil || st.Traffic.Dropped["no_session"] == 0 {
+		s.T.Errorf("nothing recorded was refused: %+v, %v", st.Traffic, err)
 	}
 
 	// The forged source is the address of another member, or another port of it. Answers go to the
@@ -255,31 +244,31 @@ func (s *siege) replayed() {
 // strangers starts agents with another key, and with another cluster name.
 func (s *siege) strangers() {
 	seeds := "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521"
-	otherKey := newAgent(s.t, s.net, neighbourDevice, seeds)
-	key := otherKey.must("keygen")
-	if _, err := otherKey.cli(key, "join"); err != nil {
-		s.t.Fatal(err)
+	otherKey := NewAgent(s.T, s.Net, neighbourDevice, seeds)
+	key := otherKey.Must("keygen")
+	if _, err := otherKey.CLI(key, "join"); err != nil {
+		s.T.Fatal(err)
 	}
 	s.stranger("an agent with another key", "stranger", otherKey)
 
-	otherName := newAgent(s.t, s.net, neighbourDevice, seeds, "EDGERAFT_CLUSTER=other")
-	ours, err := os.ReadFile(filepath.Join(s.agents[0].dir, "cluster.key"))
+	otherName := NewAgent(s.T, s.Net, neighbourDevice, seeds, "EDGERAFT_CLUSTER=other")
+	ours, err := os.ReadFile(filepath.Join(s.Agents[0].Dir, "cluster.key"))
 	if err != nil {
-		s.t.Fatal(err)
+		s.T.Fatal(err)
 	}
-	if _, err := otherName.cli(string(ours), "join"); err != nil {
-		s.t.Fatal(err)
+	if _, err := otherName.CLI(string(ours), "join"); err != nil {
+		s.T.Fatal(err)
 	}
 	s.stranger("an agent of another cluster name", "other_name", otherName)
 }
 
-func (s *siege) stranger(what, code string, a *agent) {
-	s.t.Helper()
+func (s *siege) stranger(what, code string, a *Agent) {
+	s.T.Helper()
 	before := s.dropped("invitation", "auth")
-	a.start()
+	a.Start()
 	s.counts(what, before, 3, "invitation", "auth")
-	lab.Eventually(s.t, what+" is warned of", 10*time.Second, func() error {
-		st, err := s.agents[0].status()
+	lab.Eventually(s.T, what+" is warned of", 10*time.Second, func() error {
+		st, err := s.Agents[0].Status()
 		if err != nil || !slices.ContainsFunc(st.Findings, func(w api.Finding) bool {
 			return w.Code == code && strings.Contains(w.Text, ":7521") // the other attacks come from other ports
 		}) {
@@ -287,11 +276,11 @@ func (s *siege) stranger(what, code string, a *agent) {
 		}
 		return nil
 	})
-	if st, err := a.status(); err != nil || st.Node.State != "waiting_for_cluster" || st.Cluster.Leader != "" || len(st.Members) != 0 {
-		s.t.Errorf("%s itself: %+v, %v", what, st, err)
+	if st, err := a.Status(); err != nil || st.Node.State != "waiting_for_cluster" || st.Cluster.Leader != "" || len(st.Members) != 0 {
+		s.T.Errorf("%s itself: %+v, %v", what, st, err)
 	}
 	s.unharmed(what)
-	a.proc.Terminate(10 * time.Second)
+	a.Proc.Terminate(10 * time.Second)
 }
 
 // forgedAnnouncements sends mDNS answers with false addresses of members, with invented members,
@@ -299,14 +288,14 @@ func (s *siege) stranger(what, code string, a *agent) {
 func (s *siege) forgedAnnouncements() {
 	forged := [][]byte{{}, {0}, bytes.Repeat([]byte{0xff}, 1200), bytes.Repeat([]byte{0xc0, 0x0c}, 400)}
 	var real []string
-	for _, a := range s.agents {
-		st, err := a.status()
+	for _, a := range s.Agents {
+		st, err := a.Status()
 		if err != nil {
-			s.t.Fatal(err)
+			s.T.Fatal(err)
 		}
 		real = append(real, st.Node.ID)
 	}
-	here := netip.MustParseAddr(s.net.Addr(neighbourDevice)).As4()
+	here := netip.MustParseAddr(s.Net.Addr(neighbourDevice)).As4()
 	say := func(id string, port uint16, text ...string) {
 		forged = append(forged, announcement(id, port, here, text...))
 	}
@@ -322,15 +311,15 @@ func (s *siege) forgedAnnouncements() {
 		id := fmt.Sprintf("zz%c%c%caaaaaaaaaaa", letters[i%32], letters[i/32%32], letters[i/1024])
 		say(id, uint16(20000+i), "v=1", "c=default", "id="+id)
 	}
-	memory := s.memory(s.agents[0])
+	memory := s.memory(s.Agents[0])
 	liar := s.attack(0, forged, "224.0.0.251:5353")
-	s.agents[2].proc.Kill()
-	s.agents[2].start()
-	s.awaitProgress(s.agents)
+	s.Agents[2].Proc.Kill()
+	s.Agents[2].Start()
+	s.AwaitProgress(s.Agents)
 	s.unharmed("forged announcements")
 	liar.Kill()
-	if now := s.memory(s.agents[0]); now > memory+floodMemory {
-		s.t.Errorf("after forged announcements %s has %d bytes of memory, and had %d", s.agents[0].name(), now, memory)
+	if now := s.memory(s.Agents[0]); now > memory+floodMemory {
+		s.T.Errorf("after forged announcements %s has %d bytes of memory, and had %d", s.Agents[0].Name(), now, memory)
 	}
 }
 
@@ -380,7 +369,7 @@ func (s *siege) flood() {
 		datagrams = append(datagrams, noise, forged, hello, d)
 	}
 	var memory []int
-	for _, a := range s.agents {
+	for _, a := range s.Agents {
 		memory = append(memory, s.memory(a))
 	}
 	before := s.dropped("version", "auth", "replay", "no_session")
@@ -391,17 +380,17 @@ func (s *siege) flood() {
 	flood.Kill()
 	s.counts("a flood", before, 1000, "version", "auth", "replay", "no_session")
 	s.unharmed("a flood")
-	for i, a := range s.agents {
+	for i, a := range s.Agents {
 		if now := s.memory(a); now > memory[i]+floodMemory {
-			s.t.Errorf("after a flood %s has %d bytes of memory, and had %d", a.name(), now, memory[i])
+			s.T.Errorf("after a flood %s has %d bytes of memory, and had %d", a.Name(), now, memory[i])
 		}
 	}
 }
 
 // socket sends malformed input to the socket of one agent. The agent must continue to serve.
 func (s *siege) socket() {
-	a := s.agents[0]
-	path := filepath.Join(a.dir, "s")
+	a := s.Agents[0]
+	path := filepath.Join(a.Dir, "s")
 	memory := s.memory(a)
 	for _, c := range []struct{ name, text, want string }{
 		{"noise", "\x16\x03\x01\x00\xff\r\n\r\n", "400"},
@@ -415,10 +404,10 @@ func (s *siege) socket() {
 		{"a request, then noise", "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n" + strings.Repeat("noise \x00\xff", 1000), "400"},
 		{"many requests at once, then noise", strings.Repeat("GET /v1/status HTTP/1.1\r\nHost: x\r\n\r\n", 200) + "\r\n\x00\r\n\r\n", "400"},
 	} {
-		got := ask(s.t, path, c.text)
+		got := ask(s.T, path, c.text)
 		last := got[max(strings.LastIndex(got, "HTTP/1.1 "), 0):]
 		if status := strings.Fields(last + " nothing nothing"); status[1] != c.want {
-			s.t.Errorf("%s: the last answer is %.200q, want %s", c.name, last, c.want)
+			s.T.Errorf("%s: the last answer is %.200q, want %s", c.name, last, c.want)
 		}
 	}
 	// The test opens more connections than the agent accepts, each with half a request. Further
@@ -427,14 +416,14 @@ func (s *siege) socket() {
 	for range 300 {
 		conn, err := net.Dial("unix", path)
 		if err != nil {
-			s.t.Fatal(err)
+			s.T.Fatal(err)
 		}
 		defer conn.Close()
 		_, _ = io.WriteString(conn, "GET /v1/st") // the agent may already have refused the connection
 		half = append(half, conn)
 	}
-	lab.Eventually(s.t, "the agent answers in spite of half-open connections", 60*time.Second, func() error {
-		_, err := a.status()
+	lab.Eventually(s.T, "the agent answers in spite of half-open connections", 60*time.Second, func() error {
+		_, err := a.Status()
 		return err
 	})
 	for _, conn := range half {
@@ -442,10 +431,10 @@ func (s *siege) socket() {
 	}
 	s.unharmed("bad input on the socket")
 	if now := s.memory(a); now > memory+floodMemory {
-		s.t.Errorf("after bad input on the socket %s has %d bytes of memory, and had %d", a.name(), now, memory)
+		s.T.Errorf("after bad input on the socket %s has %d bytes of memory, and had %d", a.Name(), now, memory)
 	}
-	if _, err := a.cli("", "get", "half"); err == nil {
-		s.t.Error("half a value was stored")
+	if _, err := a.CLI("", "get", "half"); err == nil {
+		s.T.Error("half a value was stored")
 	}
 }
 

@@ -24,10 +24,10 @@ func answerWith(addr string) dns.HandlerFunc {
 	}
 }
 
-func (b *broker) awaitLogin() {
-	b.t.Helper()
-	lab.Eventually(b.t, "a device logs in", 30*time.Second, func() error {
-		if log := b.proc.Log(); !strings.Contains(log, "New client connected") {
+func awaitLogin(b *Broker) {
+	b.T.Helper()
+	lab.Eventually(b.T, "a device logs in", 30*time.Second, func() error {
+		if log := b.Proc.Log(); !strings.Contains(log, "New client connected") {
 			return fmt.Errorf("the log of the broker: %s", log)
 		}
 		return nil
@@ -42,22 +42,22 @@ func TestBrokerBehindDeadNameServers(t *testing.T) {
 	second := net.ListenDNS(2)
 	go func() { _ = dns.ActivateAndServe(nil, second, answerWith(net.Addr(2))) }() // it ends with the socket
 	net.UseNameServers(1, 3, 2)
-	b := newBroker(t, net, 2, false)
-	b.start()
-	a := newAgent(t, net, 1, "EDGERAFT_TRANSPORTS=mqtt", "EDGERAFT_MQTT_BROKERS=mqtt://broker.office.local")
-	a.start()
-	a.must("init")
-	b.awaitLogin()
+	b := NewBroker(t, net, 2, false)
+	b.Start()
+	a := NewAgent(t, net, 1, "EDGERAFT_TRANSPORTS=mqtt", "EDGERAFT_MQTT_BROKERS=mqtt://broker.office.local")
+	a.Start()
+	a.Must("init")
+	awaitLogin(b)
 
 	second.Close()
-	b.proc.Kill()
-	b.start()
-	b.awaitLogin()
+	b.Proc.Kill()
+	b.Start()
+	awaitLogin(b)
 }
 
 func TestNamesOfAvahi(t *testing.T) {
 	t.Parallel()
-	needMulticast(t)
+	NeedMulticast(t)
 	lab.NeedCommand(t, "avahi-daemon", "avahi-daemon")
 	lab.NeedCommand(t, "dbus-daemon", "dbus")
 	net := lab.New(t, 3)
@@ -73,13 +73,13 @@ func TestNamesOfAvahi(t *testing.T) {
 		}
 		return nil
 	})
-	b := newBroker(t, net, 1, true)
-	b.start()
-	c := newCluster(t, net, append(b.settings("udp,mqtt"),
+	b := NewBroker(t, net, 1, true)
+	b.Start()
+	c := NewCluster(t, net, append(b.Settings("udp,mqtt"),
 		"EDGERAFT_MQTT_BROKERS=mqtts://avahi-host.local", "EDGERAFT_PEERS=avahi-host.local", "EDGERAFT_DISCOVERY=off")...)
-	c.form()
+	c.Form()
 	// The certificate holds only the address. So TLS refuses the broker, and the cluster has formed by peers.
-	for _, a := range c.agents {
-		a.awaitFinding("mqtt_connecting", "certificate", "match avahi-host.local")
+	for _, a := range c.Agents {
+		a.AwaitFinding("mqtt_connecting", "certificate", "match avahi-host.local")
 	}
 }

@@ -18,75 +18,66 @@ import (
 func TestIdempotencyKeys(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := newCluster(t, net)
-	c.form()
-	key := mustKey(t, c.agents[0])
-	first := c.keyedPut(c.agents[0], key, "paid", "5")
-	c.agents[1].must("put", "paid", "taken back")
+	c := NewCluster(t, net)
+	c.Form()
+	key := mustKey(t, c.Agents[0])
+	first := keyedPut(c, c.Agents[0], key, "paid", "5")
+	c.Agents[1].Must("put", "paid", "taken back")
 
-	keyed := startKeyedLoad(t, c.agents)
-	c.load = keyed.load
-	c.awaitProgress(c.agents)
-	leader := c.awaitLeader(c.agents)
-	leader.proc.Kill()
-	for _, a := range c.others(leader) {
-		if again := c.keyedPut(a, key, "paid", "5"); again != first {
-			t.Errorf("put at index %d, and after kill -9 of the leader on %s at %d", first, a.name(), again)
+	keyed := startKeyedLoad(t, c.Agents)
+	c.Load = keyed.Load
+	c.AwaitProgress(c.Agents)
+	leader := c.AwaitLeader(c.Agents)
+	leader.Proc.Kill()
+	for _, a := range c.Others(leader) {
+		if again := keyedPut(c, a, key, "paid", "5"); again != first {
+			t.Errorf("put at index %d, and after kill -9 of the leader on %s at %d", first, a.Name(), again)
 		}
 	}
-	leader.start()
-	c.awaitProgress(c.agents)
-	c.check("after kill -9 of the leader")
+	leader.Start()
+	c.AwaitProgress(c.Agents)
+	c.Check("after kill -9 of the leader")
 
-	for _, a := range c.agents {
-		a.proc.Kill()
+	for _, a := range c.Agents {
+		a.Proc.Kill()
 	}
-	for _, a := range c.agents {
-		a.start()
+	for _, a := range c.Agents {
+		a.Start()
 	}
-	for _, a := range c.agents {
-		if again := c.keyedPut(a, key, "paid", "5"); again != first {
-			t.Errorf("put at index %d, and after kill -9 of all on %s at %d", first, a.name(), again)
+	for _, a := range c.Agents {
+		if again := keyedPut(c, a, key, "paid", "5"); again != first {
+			t.Errorf("put at index %d, and after kill -9 of all on %s at %d", first, a.Name(), again)
 		}
 	}
-	c.awaitProgress(c.agents)
-	c.load.end()
-	c.check("at the end")
+	c.AwaitProgress(c.Agents)
+	c.Load.End()
+	c.Check("at the end")
 	t.Logf("%d tries were given up before their answer", keyed.lost.Load())
 
-	if got := c.agents[0].must("get", "paid"); got != "taken back" {
+	if got := c.Agents[0].Must("get", "paid"); got != "taken back" {
 		t.Errorf("a repetition took effect: paid is %q", got)
 	}
-	out, err := c.agents[1].cli("", "put", "paid", "6", "--idempotency-key", key.Text)
+	out, err := c.Agents[1].CLI("", "put", "paid", "6", "--idempotency-key", key.Text)
 	if err == nil || !strings.Contains(err.Error(), "(key_reused)") {
 		t.Errorf("another change with the same key: %q, %v", out, err)
 	}
-	one, two := c.agents[1].must("propose", "by hand", "--idempotency-key", "k"), c.agents[2].must("propose", "by hand", "--idempotency-key", "k")
+	one, two := c.Agents[1].Must("propose", "by hand", "--idempotency-key", "k"), c.Agents[2].Must("propose", "by hand", "--idempotency-key", "k")
 	if one != two {
 		t.Errorf("one key by the command line on two devices: index %s and %s", one, two)
 	}
 }
 
-func mustKey(t *testing.T, a *agent) client.Key {
-	t.Helper()
-	key, err := a.client.NewKey(t.Context())
-	if err != nil || key.Since == 0 {
-		t.Fatalf("a new key on %s: %+v, %v", a.name(), key, err)
-	}
-	return key
-}
-
 // keyedPut repeats a put with a key until it is answered, and returns the index.
-func (c *cluster) keyedPut(a *agent, key client.Key, name, value string) (index uint64) {
-	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), 60*time.Second*slowness)
+func keyedPut(c *Cluster, a *Agent, key client.Key, name, value string) (index uint64) {
+	c.T.Helper()
+	ctx, cancel := context.WithTimeout(c.T.Context(), 60*time.Second*Slowness)
 	defer cancel()
-	err := a.client.Retry(ctx, key, func(ctx context.Context, keyed *client.Client) (err error) {
+	err := a.Client.Retry(ctx, key, func(ctx context.Context, keyed *client.Client) (err error) {
 		index, err = keyed.Put(ctx, name, []byte(value), client.PutOptions{})
 		return err
 	})
 	if err != nil {
-		c.t.Fatalf("put with a key on %s: %v", a.name(), err)
+		c.T.Fatalf("put with a key on %s: %v", a.Name(), err)
 	}
 	return index
 }
@@ -95,44 +86,35 @@ func (c *cluster) keyedPut(a *agent, key client.Key, name, value string) (index 
 // device. The first wait is so short that many answers are lost.
 func answerTimeout(try int) time.Duration {
 	if try == 0 {
-		return 2 * time.Millisecond * slowness
+		return 2 * time.Millisecond * Slowness
 	}
-	return 40 * time.Millisecond * slowness
+	return 40 * time.Millisecond * Slowness
 }
 
 // keyedLoad is a load whose proposers repeat a slow proposal on the next device with the same key.
 type keyedLoad struct {
-	*load
+	*Load
 	lost atomic.Int64 // the number of tries without an answer
 }
 
-func startKeyedLoad(t testing.TB, agents []*agent) *keyedLoad {
-	ctx, stop := context.WithCancel(context.Background())
-	l := &keyedLoad{load: &load{stop: stop, acked: make(map[int]int)}}
-	for i := range agents {
-		l.done.Go(func() {
-			tick := time.NewTicker(proposeEvery)
-			defer tick.Stop()
-			for seq := 1; ctx.Err() == nil; seq++ {
-				p, on := l.propose(ctx, tick, agents[i:], agents[:i], fmt.Sprintf("keyed load %d %d", i, seq))
-				l.mu.Lock()
-				l.proposals = append(l.proposals, p)
-				if p.outcome == acknowledged {
-					l.acked[on]++
-				}
-				l.mu.Unlock()
-			}
-		})
-	}
-	t.Cleanup(l.end)
+func startKeyedLoad(t testing.TB, agents []*Agent) *keyedLoad {
+	l := &keyedLoad{}
+	l.Load = StartProposers(t, len(agents), func(ctx context.Context, load *Load, i int) {
+		tick := time.NewTicker(ProposeEvery)
+		defer tick.Stop()
+		for seq := 1; ctx.Err() == nil; seq++ {
+			p, on := l.propose(ctx, tick, agents[i:], agents[:i], fmt.Sprintf("keyed load %d %d", i, seq))
+			load.Record(on, p)
+		}
+	})
 	return l
 }
 
 // propose proposes a command on one device after the other, until a device acknowledges it or the
 // load ends. It returns that device.
-func (l *keyedLoad) propose(ctx context.Context, tick *time.Ticker, first, then []*agent, command string) (p proposal, on int) {
+func (l *keyedLoad) propose(ctx context.Context, tick *time.Ticker, first, then []*Agent, command string) (p Proposal, on int) {
 	agents := slices.Concat(first, then)
-	p = proposal{command: command, asked: time.Now(), outcome: refused}
+	p = Proposal{Command: command, Asked: time.Now(), Outcome: Refused}
 	key := client.Key{Text: command}
 	for try := 0; ; try++ {
 		select {
@@ -142,21 +124,21 @@ func (l *keyedLoad) propose(ctx context.Context, tick *time.Ticker, first, then 
 		}
 		a := agents[try%len(agents)]
 		if key.Since == 0 {
-			fresh, err := a.client.NewKey(ctx)
+			fresh, err := a.Client.NewKey(ctx)
 			if err != nil {
 				continue
 			}
 			key.Since = fresh.Since
 		}
 		once, cancel := context.WithTimeout(ctx, answerTimeout(try))
-		applied, err := a.client.WithKey(key).Propose(once, []byte(command))
+		applied, err := a.Client.WithKey(key).Propose(once, []byte(command))
 		cancel()
 		if err == nil {
-			p.got, p.outcome, p.index = time.Now(), acknowledged, applied.Index
-			return p, a.i
+			p.Got, p.Outcome, p.Index = time.Now(), Acknowledged, applied.Index
+			return p, a.Number
 		}
-		if p.err = err; outcomeOf(err) == unknown {
-			p.outcome = unknown
+		if p.Err = err; OutcomeOf(err) == Unknown {
+			p.Outcome = Unknown
 			l.lost.Add(1)
 		}
 	}

@@ -11,21 +11,21 @@ import (
 )
 
 // copyCardTo stops the agent, and gives its data directory to other devices.
-func (a *agent) copyCardTo(others ...*agent) {
-	a.t.Helper()
-	a.proc.Kill()
+func copyCardTo(a *Agent, others ...*Agent) {
+	a.T.Helper()
+	a.Proc.Kill()
 	for _, other := range others {
-		if out, err := exec.Command("cp", "-a", filepath.Join(a.dir, "data"), other.dir).CombinedOutput(); err != nil {
-			a.t.Fatalf("%v: %s", err, out)
+		if out, err := exec.Command("cp", "-a", filepath.Join(a.Dir, "data"), other.Dir).CombinedOutput(); err != nil {
+			a.T.Fatalf("%v: %s", err, out)
 		}
 	}
 }
 
-func (a *agent) currentStatus() api.Status {
-	a.t.Helper()
-	st, err := a.status()
+func currentStatus(a *Agent) api.Status {
+	a.T.Helper()
+	st, err := a.Status()
 	if err != nil {
-		a.t.Fatal(err)
+		a.T.Fatal(err)
 	}
 	return st
 }
@@ -36,20 +36,20 @@ func TestCopiesOfAnImageFormACluster(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			net := lab.New(t, 4)
-			agents := withKey(t, net, 4, append(peersOf(3), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)
-			c := &cluster{t: t, net: net, agents: agents[:3]}
+			agents := WithKey(t, net, 4, append(PeersOf(3), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)
+			c := &Cluster{T: t, Net: net, Agents: agents[:3]}
 			image := agents[3]
-			image.release = release
-			image.start()
-			id := image.currentStatus().Node.ID
-			image.copyCardTo(c.agents...)
-			for _, a := range c.agents {
-				a.start()
-				if a.currentStatus().Node.ID == id {
+			image.Release = release
+			image.Start()
+			id := currentStatus(image).Node.ID
+			copyCardTo(image, c.Agents...)
+			for _, a := range c.Agents {
+				a.Start()
+				if currentStatus(a).Node.ID == id {
 					t.Errorf("%s has the ID of the image", a)
 				}
 			}
-			c.awaitMembers()
+			c.AwaitMembers()
 		})
 	}
 }
@@ -58,27 +58,27 @@ func TestCopiesOfAnImageFormACluster(t *testing.T) {
 func TestAnApplicantKeepsItsID(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	agents := withKey(t, net, 3, append(peersOf(3), "EDGERAFT_JOIN=manual")...)
+	agents := WithKey(t, net, 3, append(PeersOf(3), "EDGERAFT_JOIN=manual")...)
 	member := agents[0]
 	applicant := agents[1]
 	clone := agents[2]
-	member.must("init")
-	member.start()
-	applicant.start()
-	applicant.awaitFinding("not_admitted")
-	id := applicant.currentStatus().Node.ID
-	member.proc.Kill()
-	applicant.copyCardTo(clone)
-	applicant.start()
-	if now := applicant.currentStatus().Node.ID; now != id {
+	member.Must("init")
+	member.Start()
+	applicant.Start()
+	applicant.AwaitFinding("not_admitted")
+	id := currentStatus(applicant).Node.ID
+	member.Proc.Kill()
+	copyCardTo(applicant, clone)
+	applicant.Start()
+	if now := currentStatus(applicant).Node.ID; now != id {
 		t.Fatalf("%s is %s after a restart", id, now)
 	}
 
-	clone.start()
-	clone.awaitLog("another device has this identity")
-	member.start()
-	clone.awaitFinding("not_admitted")
-	if clone.currentStatus().Node.ID == id {
+	clone.Start()
+	clone.AwaitLog("another device has this identity")
+	member.Start()
+	clone.AwaitFinding("not_admitted")
+	if currentStatus(clone).Node.ID == id {
 		t.Error("the copy has kept the ID")
 	}
 }
@@ -86,23 +86,23 @@ func TestAnApplicantKeepsItsID(t *testing.T) {
 // The card is copied after init. No third device could refuse the copy.
 func TestTwinsSaySo(t *testing.T) {
 	t.Parallel()
-	needMulticast(t)
+	NeedMulticast(t)
 	net := lab.New(t, 2)
-	c := &cluster{t: t, net: net, agents: withKey(t, net, 2)}
-	original := c.agents[0]
-	clone := c.agents[1]
-	original.start()
-	original.must("init")
-	original.copyCardTo(clone)
-	original.start()
-	clone.start()
-	original.awaitFinding("same_identity")
-	clone.awaitFinding("same_identity")
+	c := &Cluster{T: t, Net: net, Agents: WithKey(t, net, 2)}
+	original := c.Agents[0]
+	clone := c.Agents[1]
+	original.Start()
+	original.Must("init")
+	copyCardTo(original, clone)
+	original.Start()
+	clone.Start()
+	original.AwaitFinding("same_identity")
+	clone.AwaitFinding("same_identity")
 
-	clone.must("join", "--as-new", "--yes")
-	c.awaitLeader(c.agents)
-	clone.awaitLog("members=2")
-	if slices.ContainsFunc(clone.currentStatus().Findings, func(f api.Finding) bool { return f.Code == "new_identity" }) {
+	clone.Must("join", "--as-new", "--yes")
+	c.AwaitLeader(c.Agents)
+	clone.AwaitLog("members=2")
+	if slices.ContainsFunc(currentStatus(clone).Findings, func(f api.Finding) bool { return f.Code == "new_identity" }) {
 		t.Error("the copy wants the place of its original")
 	}
 }
@@ -111,16 +111,16 @@ func TestTwinsSaySo(t *testing.T) {
 func TestTwinsSaySoThroughABroker(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	b := newBroker(t, net, 3, true)
-	b.start()
-	agents := withKey(t, net, 2, b.settings("mqtt")...)
+	b := NewBroker(t, net, 3, true)
+	b.Start()
+	agents := WithKey(t, net, 2, b.Settings("mqtt")...)
 	original := agents[0]
 	clone := agents[1]
-	original.start()
-	original.must("init")
-	original.copyCardTo(clone)
-	original.start()
-	clone.start()
-	original.awaitFinding("same_identity", "the MQTT broker")
-	clone.awaitFinding("same_identity", "the MQTT broker")
+	original.Start()
+	original.Must("init")
+	copyCardTo(original, clone)
+	original.Start()
+	clone.Start()
+	original.AwaitFinding("same_identity", "the MQTT broker")
+	clone.AwaitFinding("same_identity", "the MQTT broker")
 }

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 // dumped is the output of `log dump`.
@@ -113,10 +112,10 @@ func (a *acks) check(d dumped, before uint64) error {
 // it can, and takes snapshots. Then it reads the database after a kill.
 func TestLogOfARunningAgent(t *testing.T) {
 	t.Parallel()
-	a := newLoneAgent(t, "EDGERAFT_LIMITS_LOG_BYTES=1048576")
-	a.must("init")
-	a.startAlone()
-	a.must("put", "large", strings.Repeat("v", 20<<10)) // waits for leadership, and gives checkpoints their own pages
+	a := NewLoneAgent(t, "EDGERAFT_LIMITS_LOG_BYTES=1048576")
+	a.Must("init")
+	a.StartAlone()
+	a.Must("put", "large", strings.Repeat("v", 20<<10)) // waits for leadership, and gives checkpoints their own pages
 
 	ctx, stop := context.WithCancel(t.Context())
 	var done sync.WaitGroup
@@ -127,7 +126,7 @@ func TestLogOfARunningAgent(t *testing.T) {
 		done.Go(func() {
 			for i := 0; ctx.Err() == nil; i++ {
 				value := fmt.Sprintf("load %d %d %s", worker, i, strings.Repeat("x", i*37%900))
-				if applied, err := a.client.Propose(ctx, []byte(value)); err == nil {
+				if applied, err := a.Client.Propose(ctx, []byte(value)); err == nil {
 					acked.add(applied.Index, value)
 				}
 			}
@@ -135,7 +134,7 @@ func TestLogOfARunningAgent(t *testing.T) {
 	}
 	dumps, refused := 0, 0
 	var st api.Status
-	deadline := time.Now().Add(2 * time.Minute * slowness)
+	deadline := time.Now().Add(2 * time.Minute * Slowness)
 	for dumps < 15 || st.Storage.Snapshot == 0 {
 		if time.Now().After(deadline) {
 			t.Fatalf("%d dumps in two minutes, %d refused; %+v", dumps, refused, st.Storage)
@@ -143,7 +142,7 @@ func TestLogOfARunningAgent(t *testing.T) {
 		acked.mu.Lock()
 		before := acked.last
 		acked.mu.Unlock()
-		out, err := a.cli("", "log", "dump")
+		out, err := a.CLI("", "log", "dump")
 		if busy(err) {
 			refused++
 			continue
@@ -159,10 +158,10 @@ func TestLogOfARunningAgent(t *testing.T) {
 			t.Fatalf("dump %d: %v", dumps, err)
 		}
 		if dumps++; dumps%3 == 0 {
-			if out, err := a.cli("", "log", "verify"); !busy(err) && (err != nil || !strings.HasSuffix(out, "Sound.\n")) {
+			if out, err := a.CLI("", "log", "verify"); !busy(err) && (err != nil || !strings.HasSuffix(out, "Sound.\n")) {
 				t.Fatalf("verify: %v\n%s", err, out)
 			}
-			if st, err = a.status(); err != nil {
+			if st, err = a.Status(); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -170,25 +169,25 @@ func TestLogOfARunningAgent(t *testing.T) {
 	t.Logf("%d dumps, %d refused, beside %d saves", dumps, refused, st.Storage.Saves)
 	checkWritten(t, st.Storage)
 	// A transaction stores the counts from before it. The second snapshot shows that the first one is stored.
-	a.awaitSnapshotAfter(a.awaitSnapshotAfter(st.Storage.Snapshot))
+	a.AwaitSnapshotAfter(a.AwaitSnapshotAfter(st.Storage.Snapshot))
 	stored := st.Storage.Written.Ever
-	st, err := a.status()
+	st, err := a.Status()
 	if err != nil {
 		t.Fatal(err)
 	}
 	latest := st.Storage.Written.Ever
 
-	a.proc.Kill()
+	a.Proc.Kill()
 	stop()
 	done.Wait()
-	d, err := parseDump(a.must("log", "dump"))
+	d, err := parseDump(a.Must("log", "dump"))
 	if err == nil {
 		err = acked.check(d, acked.last)
 	}
 	if err != nil {
 		t.Errorf("after the kill: %v", err)
 	}
-	b, err := os.ReadFile(a.path("data/log.db"))
+	b, err := os.ReadFile(a.Path("data/log.db"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -197,8 +196,8 @@ func TestLogOfARunningAgent(t *testing.T) {
 	if len(value) == 0 || at < 0 {
 		t.Fatalf("the last value %q is not in the file", value)
 	}
-	a.startAlone() // the counters continue from their stored values
-	after, err := a.status()
+	a.StartAlone() // the counters continue from their stored values
+	after, err := a.Status()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -206,24 +205,10 @@ func TestLogOfARunningAgent(t *testing.T) {
 	if ever := after.Storage.Written.Ever; ever.Bytes < stored.Bytes || ever.Syncs+missedSyncs < latest.Syncs {
 		t.Errorf("ever %+v after %+v and %+v", ever, stored, latest)
 	}
-	a.proc.Kill()
-	change(func(b []byte) []byte { return bytes.ReplaceAll(b, value, bytes.ToUpper(value)) })(t, a.path("data/log.db"), "")
-	a.fails([]string{"log", "verify"}, exitNo, "damaged")
-	a.fails([]string{"log", "dump"}, exitNo, "damaged")
-}
-
-// awaitSnapshotAfter returns the index of a newer snapshot.
-func (a *agent) awaitSnapshotAfter(index uint64) (newer uint64) {
-	a.t.Helper()
-	lab.Eventually(a.t, fmt.Sprint("a snapshot after index ", index), time.Minute*slowness, func() error {
-		st, err := a.status()
-		newer = st.Storage.Snapshot
-		if err == nil && newer <= index {
-			return fmt.Errorf("there is none, and the log has %d bytes", st.Storage.LogBytes)
-		}
-		return err
-	})
-	return newer
+	a.Proc.Kill()
+	change(func(b []byte) []byte { return bytes.ReplaceAll(b, value, bytes.ToUpper(value)) })(t, a.Path("data/log.db"), "")
+	a.Fails([]string{"log", "verify"}, ExitNo, "damaged")
+	a.Fails([]string{"log", "dump"}, ExitNo, "damaged")
 }
 
 // checkWritten checks the write counters of an agent under load.

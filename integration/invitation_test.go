@@ -10,15 +10,15 @@ import (
 	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
 
-func (a *agent) invitation() string { return a.awaitCLI("invite", "--for", "0") }
+func invitationOf(a *Agent) string { return a.AwaitCLI("invite", "--for", "0") }
 
-// awaitInvitation waits until all members print an invitation, and have it in their key files.
-func (c *cluster) awaitInvitation(want string) {
-	c.t.Helper()
-	for _, a := range c.agents {
-		lab.Eventually(c.t, a.name()+" has the invitation", 30*time.Second*slowness, func() error {
-			inFile, _ := os.ReadFile(a.path("cluster.key"))
-			if printed := a.invitation(); printed != want || string(inFile) != want+"\n" {
+// awaitInvitationOnAll waits until all members print an invitation, and have it in their key files.
+func awaitInvitationOnAll(c *Cluster, want string) {
+	c.T.Helper()
+	for _, a := range c.Agents {
+		lab.Eventually(c.T, a.Name()+" has the invitation", 30*time.Second*Slowness, func() error {
+			inFile, _ := os.ReadFile(a.Path("cluster.key"))
+			if printed := invitationOf(a); printed != want || string(inFile) != want+"\n" {
 				return fmt.Errorf("it prints %s, and its file has %q; want %s", printed, inFile, want)
 			}
 			return nil
@@ -29,60 +29,60 @@ func (c *cluster) awaitInvitation(want string) {
 // A member that has lost its key file under release 0.5 fetches the invitation from members of that release.
 func TestMemberWithoutKeyFile(t *testing.T) {
 	t.Parallel()
-	c := releasedCluster(t, lab.FifthRelease)
-	first := c.agents[0].invitation()
-	a := c.agents[2]
+	c := ReleasedCluster(t, lab.FifthRelease)
+	first := invitationOf(c.Agents[0])
+	a := c.Agents[2]
 	for range 2 { // the second time, its own file `trust` has the invitation
-		a.proc.Terminate(30 * time.Second * slowness)
-		if err := os.Remove(a.path("cluster.key")); err != nil {
+		a.Proc.Terminate(30 * time.Second * Slowness)
+		if err := os.Remove(a.Path("cluster.key")); err != nil {
 			t.Fatal(err)
 		}
-		a.upgrade()
-		a.fails([]string{"init"}, exitNo, "belongs to a cluster already")
-		a.must("status", "--wait", "2m")
-		c.awaitInvitation(first)
+		a.Upgrade()
+		a.Fails([]string{"init"}, ExitNo, "belongs to a cluster already")
+		a.Must("status", "--wait", "2m")
+		awaitInvitationOnAll(c, first)
 	}
-	a.fails([]string{"members", "rename", "attic"}, exitNo, "upgrade edgeraft on")
+	a.Fails([]string{"members", "rename", "attic"}, ExitNo, "upgrade edgeraft on")
 }
 
 func TestReplacedInvitationNeverReturns(t *testing.T) {
 	t.Parallel()
-	c := releasedCluster(t, "")
-	leaked := c.agents[0].invitation()
-	fresh := c.agents[1].awaitCLI("invite", "--replace")
+	c := ReleasedCluster(t, "")
+	leaked := invitationOf(c.Agents[0])
+	fresh := c.Agents[1].AwaitCLI("invite", "--replace")
 	if fresh == leaked {
 		t.Fatal("the invitation was not replaced")
 	}
-	c.awaitInvitation(fresh)
-	for _, a := range c.agents {
-		a.proc.Kill()
-		writeFile(t, a.path("cluster.key"), []byte(leaked))
+	awaitInvitationOnAll(c, fresh)
+	for _, a := range c.Agents {
+		a.Proc.Kill()
+		writeFile(t, a.Path("cluster.key"), []byte(leaked))
 		for _, flag := range []string{"--replace-key", "--add", "--if-needed"} {
-			a.fails([]string{"join", flag, "--file", a.path("cluster.key")}, exitNo, "has replaced this invitation")
+			a.Fails([]string{"join", flag, "--file", a.Path("cluster.key")}, ExitNo, "has replaced this invitation")
 		}
 	}
-	for _, a := range c.agents {
-		a.start()
+	for _, a := range c.Agents {
+		a.Start()
 	}
-	c.awaitInvitation(fresh)
+	awaitInvitationOnAll(c, fresh)
 }
 
 // Without a quorum, the refused commands leave the invitation and the block of a stolen device as they are.
 func TestRefusalsWithoutQuorum(t *testing.T) {
 	t.Parallel()
-	c := releasedCluster(t, "")
-	a := c.agents[0]
+	c := ReleasedCluster(t, "")
+	a := c.Agents[0]
 	const stolen = "abcdefgh234567ab"
-	a.must("members", "remove", "--stolen", stolen)
-	for _, other := range c.others(a) {
-		other.proc.Kill()
+	a.Must("members", "remove", "--stolen", stolen)
+	for _, other := range c.Others(a) {
+		other.Proc.Kill()
 	}
-	a.fails([]string{"status", "--wait", "1s"}, exitNo, "was not reached")
-	before := a.setupFiles()
-	a.fails([]string{"members", "add", stolen, "--timeout", "2s"}, exitNo)
-	a.fails([]string{"invite", "--replace", "--timeout", "2s"}, exitNo)
-	a.fails([]string{"members", "remove", "--if-needed", "attic", "--timeout", "2s"}, exitNo)
-	if after := a.setupFiles(); after != before {
+	a.Fails([]string{"status", "--wait", "1s"}, ExitNo, "was not reached")
+	before := setupFiles(a)
+	a.Fails([]string{"members", "add", stolen, "--timeout", "2s"}, ExitNo)
+	a.Fails([]string{"invite", "--replace", "--timeout", "2s"}, ExitNo)
+	a.Fails([]string{"members", "remove", "--if-needed", "attic", "--timeout", "2s"}, ExitNo)
+	if after := setupFiles(a); after != before {
 		t.Errorf("the files changed from\n%s\nto\n%s", before, after)
 	}
 }
@@ -90,44 +90,44 @@ func TestRefusalsWithoutQuorum(t *testing.T) {
 // A script that is interrupted leaves an empty key file. Only a member can do without the key.
 func TestEmptyKeyFile(t *testing.T) {
 	t.Parallel()
-	a := newAgent(t, lab.New(t, 1), 1)
-	writeFile(t, a.path("cluster.key"), nil)
-	a.refuses(exitNo, a.path("cluster.key"), "the text is malformed")
+	a := NewAgent(t, lab.New(t, 1), 1)
+	writeFile(t, a.Path("cluster.key"), nil)
+	refuses(a, ExitNo, a.Path("cluster.key"), "the text is malformed")
 
-	key := a.awaitCLI("keygen")
-	writeFile(t, a.path("cluster.key"), []byte(key))
-	a.start()
-	a.must("init")
-	a.proc.Terminate(30 * time.Second * slowness)
-	writeFile(t, a.path("cluster.key"), nil)
-	a.start()
-	(&cluster{t: t, agents: []*agent{a}}).awaitInvitation(key)
+	key := a.AwaitCLI("keygen")
+	writeFile(t, a.Path("cluster.key"), []byte(key))
+	a.Start()
+	a.Must("init")
+	a.Proc.Terminate(30 * time.Second * Slowness)
+	writeFile(t, a.Path("cluster.key"), nil)
+	a.Start()
+	awaitInvitationOnAll((&Cluster{T: t, Agents: []*Agent{a}}), key)
 }
 
 // Whatever the key file has, a member that has lost its database returns to its cluster, and founds no other.
 func TestInvitationOutlastsTheDatabase(t *testing.T) {
 	t.Parallel()
-	c := releasedCluster(t, "")
-	a := c.agents[2]
-	leaked := a.invitation()
-	fresh := a.awaitCLI("invite", "--replace")
-	c.awaitInvitation(fresh)
-	writeFile(t, a.path("leaked"), []byte(leaked))
-	a.fails([]string{"join", "--as-new", "--yes", "--file", a.path("leaked")}, exitNo, "has replaced this invitation")
+	c := ReleasedCluster(t, "")
+	a := c.Agents[2]
+	leaked := invitationOf(a)
+	fresh := a.AwaitCLI("invite", "--replace")
+	awaitInvitationOnAll(c, fresh)
+	writeFile(t, a.Path("leaked"), []byte(leaked))
+	a.Fails([]string{"join", "--as-new", "--yes", "--file", a.Path("leaked")}, ExitNo, "has replaced this invitation")
 	for _, text := range []string{leaked, "", "some other secret"} {
-		a.proc.Kill()
-		writeFile(t, a.path("cluster.key"), []byte(text))
-		writeFile(t, a.path("data/log.db"), []byte("noise"))
-		a.start()
-		a.fails([]string{"init"}, exitNo)
-		a.must("status", "--wait", "2m", "--until", "member")
-		clustertest.AwaitMembers(t, time.Minute*slowness, c.agents, clustertest.Want{Voters: 3, Members: 3}) // without its earlier identity
-		if got := a.invitation(); got != fresh {
+		a.Proc.Kill()
+		writeFile(t, a.Path("cluster.key"), []byte(text))
+		writeFile(t, a.Path("data/log.db"), []byte("noise"))
+		a.Start()
+		a.Fails([]string{"init"}, ExitNo)
+		a.Must("status", "--wait", "2m", "--until", "member")
+		clustertest.AwaitMembers(t, time.Minute*Slowness, c.Agents, clustertest.Want{Voters: 3, Members: 3}) // without its earlier identity
+		if got := invitationOf(a); got != fresh {
 			t.Errorf("with %q in its file, it has the invitation %s", text, got)
 		}
 	}
-	a.awaitFinding("key_copy_bad", "malformed")
-	if text, err := os.ReadFile(a.path("cluster.key")); string(text) != "some other secret" {
+	a.AwaitFinding("key_copy_bad", "malformed")
+	if text, err := os.ReadFile(a.Path("cluster.key")); string(text) != "some other secret" {
 		t.Errorf("a file without an invitation was changed to %q: %v", text, err)
 	}
 }

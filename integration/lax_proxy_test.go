@@ -58,13 +58,13 @@ type laxCounts struct {
 
 // behindProxy makes the agents use a proxy, which takes no freedoms yet. Call it before start.
 func (b *bridged) behindProxy() *laxProxy {
-	socket := b.broker.path("socket")
-	appendTo(b.t, b.broker.path("conf"), "max_queued_messages 5000\nlistener 0 "+socket+"\n")
-	for _, a := range b.agents {
-		a.env = append(a.env, "EDGERAFT_BRIDGE_BROKER=mqtt://"+b.net.Addr(b.broker.i)+":"+laxPort)
+	socket := b.broker.Path("socket")
+	AppendTo(b.T, b.broker.Path("conf"), "max_queued_messages 5000\nlistener 0 "+socket+"\n")
+	for _, a := range b.Agents {
+		a.Env = append(a.Env, "EDGERAFT_BRIDGE_BROKER=mqtt://"+b.Net.Addr(b.broker.Number)+":"+laxPort)
 	}
 	p := &laxProxy{}
-	listener := b.net.Listen(b.broker.i, ":"+laxPort)
+	listener := b.Net.Listen(b.broker.Number, ":"+laxPort)
 	go func() {
 		for {
 			client, err := listener.Accept()

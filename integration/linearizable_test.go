@@ -55,13 +55,13 @@ type seat struct {
 	socket *client.Client
 }
 
-func startClients(t testing.TB, agents []*agent) *clients {
+func startClients(t testing.TB, agents []*Agent) *clients {
 	ctx, stop := context.WithCancel(context.Background())
 	c := &clients{t: t, stop: stop, answered: map[string]int{}}
 	t.Cleanup(c.end)
 	seats := 0
 	for _, a := range agents {
-		shared, err := openRegisters(ctx, t, a.client)
+		shared, err := openRegisters(ctx, t, a.Client)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -75,25 +75,16 @@ func startClients(t testing.TB, agents []*agent) *clients {
 			"events":         (*seat).watchOn,
 		} {
 			seats++
-			s := &seat{c, seats, kind + " on " + a.name(), a.client}
+			s := &seat{c, seats, kind + " on " + a.Name(), a.Client}
 			s.count(0)
 			c.done.Go(func() {
-				for pause(ctx, actEvery*slowness) {
+				for Pause(ctx, actEvery*Slowness) {
 					act(s, ctx)
 				}
 			})
 		}
 	}
 	return c
-}
-
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 func (c *clients) end() {
@@ -113,7 +104,7 @@ func (c *clients) judge() {
 	c.mu.Lock()
 	before := maps.Clone(c.answered)
 	c.mu.Unlock()
-	lab.Eventually(c.t, "each client gets an answer", 60*time.Second*slowness, func() error {
+	lab.Eventually(c.t, "each client gets an answer", 60*time.Second*Slowness, func() error {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		for name, answers := range c.answered {
@@ -185,7 +176,7 @@ func (s *seat) command(ctx context.Context, r *registers) {
 }
 
 func (s *seat) read(ctx context.Context, r *registers) {
-	ctx, cancel := context.WithTimeout(ctx, readPatience*slowness)
+	ctx, cancel := context.WithTimeout(ctx, readPatience*Slowness)
 	defer cancel()
 	var seen map[string]kvtest.Output
 	call := s.history.Call()
@@ -210,7 +201,7 @@ func (s *seat) runProgram(ctx context.Context) {
 	defer r.Close()
 	s.read(ctx, r)
 	s.command(ctx, r)
-	pause(ctx, 4*actEvery*slowness) // each end of a program costs a checkpoint
+	Pause(ctx, 4*actEvery*Slowness) // each end of a program costs a checkpoint
 }
 
 func (s *seat) changeKey(ctx context.Context) {
@@ -227,7 +218,7 @@ func (s *seat) changeKey(ctx context.Context) {
 	case err == nil || client.Code(err) == api.CodeNotFound:
 		out.Held = err == nil
 		s.count(1)
-	case outcomeOf(err) == refused:
+	case OutcomeOf(err) == Refused:
 		return
 	default:
 		out.Unknown = true
@@ -270,7 +261,7 @@ func (w *watcher) take(e api.Event) error {
 
 // watchBriefly reads the present keys.
 func (s *seat) watchBriefly(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, readPatience*slowness)
+	ctx, cancel := context.WithTimeout(ctx, readPatience*Slowness)
 	defer cancel()
 	w := &watcher{seat: s, call: s.history.Call()}
 	errCurrent := errors.New("the present keys are complete")
@@ -295,7 +286,7 @@ func (s *seat) watchOn(ctx context.Context) {
 			s.t.Errorf("%s: %v", s.name, err)
 			return
 		}
-		if w.watch == nil || !pause(ctx, actEvery) {
+		if w.watch == nil || !Pause(ctx, actEvery) {
 			return
 		}
 	}

@@ -19,57 +19,63 @@ import (
 type outcome int
 
 const (
-	acknowledged outcome = iota // committed at an index
-	refused                     // has no effect and will have none
-	unknown                     // may take effect, at most once
+	Acknowledged outcome = iota // committed at an index
+	Refused                     // has no effect and will have none
+	Unknown                     // may take effect, at most once
 )
 
-// proposal is one proposed command with its answer.
-type proposal struct {
-	command    string
-	asked, got time.Time
-	outcome    outcome
-	index      uint64 // for acknowledged
-	err        error  // for refused and unknown
+// Proposal is one proposed command with its answer.
+type Proposal struct {
+	Command    string
+	Asked, Got time.Time
+	Outcome    outcome
+	Index      uint64 // for Acknowledged
+	Err        error  // for Refused and Unknown
 }
 
-// load proposes commands on each device, one at a time, and records the answers.
-type load struct {
+// Load proposes commands on each device, one at a time, and records the answers.
+type Load struct {
 	stop context.CancelFunc
 	done sync.WaitGroup
 
 	mu        sync.Mutex
-	proposals []proposal
+	proposals []Proposal
 	acked     map[int]int // by device
 }
 
 const (
-	// proposeEvery keeps the load of one device low. The tests check correctness and not
+	// ProposeEvery keeps the load of one device low. The tests check correctness and not
 	// throughput.
-	proposeEvery = 50 * time.Millisecond
+	ProposeEvery = 50 * time.Millisecond
 	// proposeTimeout is longer than the agent's own deadline of about 10 s, because the agent's
 	// answer is more precise.
 	proposeTimeout = 15 * time.Second
 )
 
-func startLoad(t testing.TB, agents []*agent) *load {
+// StartLoad starts one proposer for each device.
+func StartLoad(t testing.TB, agents []*Agent) *Load {
+	return StartProposers(t, len(agents), func(ctx context.Context, l *Load, i int) { l.run(ctx, agents[i]) })
+}
+
+// StartProposers starts a load of n proposers. Each calls Record with its answers, and returns when ctx ends.
+func StartProposers(t testing.TB, n int, proposer func(ctx context.Context, l *Load, i int)) *Load {
 	ctx, stop := context.WithCancel(context.Background())
-	l := &load{stop: stop, acked: make(map[int]int)}
-	for _, a := range agents {
-		l.done.Go(func() { l.run(ctx, a) })
+	l := &Load{stop: stop, acked: make(map[int]int)}
+	for i := range n {
+		l.done.Go(func() { proposer(ctx, l, i) })
 	}
-	t.Cleanup(l.end)
+	t.Cleanup(l.End)
 	return l
 }
 
-// end stops the load and waits for the last answers.
-func (l *load) end() {
+// End stops the load and waits for the last answers.
+func (l *Load) End() {
 	l.stop()
 	l.done.Wait()
 }
 
-func (l *load) run(ctx context.Context, a *agent) {
-	tick := time.NewTicker(proposeEvery)
+func (l *Load) run(ctx context.Context, a *Agent) {
+	tick := time.NewTicker(ProposeEvery)
 	defer tick.Stop()
 	for seq := 1; ; seq++ {
 		select {
@@ -77,77 +83,82 @@ func (l *load) run(ctx context.Context, a *agent) {
 		case <-ctx.Done():
 			return
 		}
-		l.propose(a, fmt.Sprintf("load %s %d", a.name(), seq))
+		l.propose(a, fmt.Sprintf("load %s %d", a.Name(), seq))
 	}
 }
 
-func (l *load) propose(a *agent, command string) {
-	ctx, cancel := context.WithTimeout(context.Background(), proposeTimeout*slowness)
+func (l *Load) propose(a *Agent, command string) {
+	ctx, cancel := context.WithTimeout(context.Background(), proposeTimeout*Slowness)
 	defer cancel()
-	p := proposal{command: command, asked: time.Now()}
-	applied, err := a.client.Propose(ctx, []byte(command))
-	p.got, p.outcome, p.index, p.err = time.Now(), outcomeOf(err), applied.Index, err
+	p := Proposal{Command: command, Asked: time.Now()}
+	applied, err := a.Client.Propose(ctx, []byte(command))
+	p.Got, p.Outcome, p.Index, p.Err = time.Now(), OutcomeOf(err), applied.Index, err
+	l.Record(a.Number, p)
+}
+
+// Record notes the answer that a device has given.
+func (l *Load) Record(device int, p Proposal) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.proposals = append(l.proposals, p)
-	if p.outcome == acknowledged {
-		l.acked[a.i]++
+	if p.Outcome == Acknowledged {
+		l.acked[device]++
 	}
 }
 
-func outcomeOf(err error) outcome {
+func OutcomeOf(err error) outcome {
 	var answer *client.Error
 	switch {
 	case err == nil:
-		return acknowledged
+		return Acknowledged
 	case errors.Is(err, client.ErrUnreachable):
-		return refused
+		return Refused
 	case errors.As(err, &answer):
 		switch answer.Code {
 		case api.CodeNoLeader, api.CodeNotFounded, api.CodeStopping, api.CodeTooMany, api.CodeLogFull:
-			return refused
+			return Refused
 		}
 	}
-	return unknown
+	return Unknown
 }
 
-// soFar returns a copy of the answered proposals.
-func (l *load) soFar() []proposal {
+// SoFar returns a copy of the answered proposals.
+func (l *Load) SoFar() []Proposal {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return append([]proposal(nil), l.proposals...)
+	return append([]Proposal(nil), l.proposals...)
 }
 
-func (l *load) ackedOn(device int) int {
+func (l *Load) ackedOn(device int) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.acked[device]
 }
 
-// collector stores written text and returns it as whole lines.
-type collector struct {
+// Collector stores written text and returns it as whole lines.
+type Collector struct {
 	mu   sync.Mutex
 	text bytes.Buffer
 }
 
-func (c *collector) Write(p []byte) (int, error) {
+func (c *Collector) Write(p []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.text.Write(p)
 }
 
-func (c *collector) String() string {
+func (c *Collector) String() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.text.String()
 }
 
-func (c *collector) lines() []string {
+func (c *Collector) Lines() []string {
 	lines := strings.SplitAfter(c.String(), "\n")
 	return lines[:len(lines)-1] // without the incomplete last line
 }
 
-func parseEvent(line string) (api.Event, error) {
+func ParseEvent(line string) (api.Event, error) {
 	var e api.Event
 	if err := json.Unmarshal([]byte(line), &e); err != nil {
 		return e, fmt.Errorf("watch printed %q: %w", line, err)
@@ -156,4 +167,13 @@ func parseEvent(line string) (api.Event, error) {
 		return e, fmt.Errorf("watch ended with %+v", *e.Error)
 	}
 	return e, nil
+}
+
+func Pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }

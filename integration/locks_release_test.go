@@ -14,31 +14,31 @@ import (
 func TestInheritedLockExpiresUnderAReleasedLeader(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := &cluster{t: t, net: net, agents: withKey(t, net, 3, append(peersOf(3), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)}
-	owner := c.agents[0]
+	c := &Cluster{T: t, Net: net, Agents: WithKey(t, net, 3, append(PeersOf(3), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)}
+	owner := c.Agents[0]
 	released := lab.ReleaseBinary(t, lab.PreviousRelease)
-	for _, a := range c.others(owner) {
-		a.release = released
+	for _, a := range c.Others(owner) {
+		a.Release = released
 	}
-	for _, a := range c.agents {
-		a.start()
+	for _, a := range c.Agents {
+		a.Start()
 	}
-	c.awaitMembers()
+	c.AwaitMembers()
 	lab.Eventually(t, "the lock is taken", time.Minute, func() error {
-		_, err := owner.client.AcquireLock(t.Context(), "app", client.AcquireOptions{})
+		_, err := owner.Client.AcquireLock(t.Context(), "app", client.AcquireOptions{})
 		return err
 	})
-	owner.proc.Kill()
-	c.awaitLeader(c.others(owner))
-	owner.env = append(owner.env, "BOOT_ID=another")
-	owner.start()
+	owner.Proc.Kill()
+	c.AwaitLeader(c.Others(owner))
+	owner.Env = append(owner.Env, "BOOT_ID=another")
+	owner.Start()
 
 	starts := filepath.Join(t.TempDir(), "starts")
 	const program = `echo "$EDGERAFT_LOCK" >> "$0"; exec sleep 1000`
-	owner.release = released
-	owner.run("lock", "other", "--", "sh", "-c", program, starts)
-	awaitText(t, starts, "other\n")
-	c.agents[1].run("lock", "other", "--", "sh", "-c", program, starts)
-	c.agents[1].run("lock", "app", "--", "sh", "-c", program, starts)
-	awaitText(t, starts, "other\napp\n")
+	owner.Release = released
+	owner.Run("lock", "other", "--", "sh", "-c", program, starts)
+	AwaitText(t, starts, "other\n")
+	c.Agents[1].Run("lock", "other", "--", "sh", "-c", program, starts)
+	c.Agents[1].Run("lock", "app", "--", "sh", "-c", program, starts)
+	AwaitText(t, starts, "other\napp\n")
 }

@@ -20,48 +20,48 @@ func TestLockOutlastsAStallWithADeadVoter(t *testing.T) {
 		t.Run(card, func(t *testing.T) {
 			t.Parallel()
 			net := lab.New(t, 3)
-			c := &locked{
-				cluster: &cluster{t: t, net: net}, wrappers: map[*agent]*lab.Process{},
-				file: filepath.Join(t.TempDir(), "runs"), ttl: 10 * time.Second,
+			c := &Locked{
+				Cluster: &Cluster{T: t, Net: net}, Wrappers: map[*Agent]*lab.Process{},
+				File: filepath.Join(t.TempDir(), "runs"), TTL: 10 * time.Second,
 			}
-			if err := runs.Create(c.file); err != nil {
+			if err := runs.Create(c.File); err != nil {
 				t.Fatal(err)
 			}
-			disks := map[*agent]*powercut.Disk{}
+			disks := map[*Agent]*powercut.Disk{}
 			for i := range 3 {
-				a := newAgent(t, net, i+1, peersOf(3)...)
-				disks[a] = lab.Disk(t, filepath.Join(a.dir, "data"))
-				c.agents = append(c.agents, a)
+				a := NewAgent(t, net, i+1, PeersOf(3)...)
+				disks[a] = lab.Disk(t, filepath.Join(a.Dir, "data"))
+				c.Agents = append(c.Agents, a)
 			}
-			c.form()
-			leader := c.awaitLeader(c.agents)
-			follower := c.others(leader)[0]
-			c.startWrapper(follower)
-			c.owner(0)
-			c.others(leader)[1].proc.Kill()
+			c.Form()
+			leader := c.AwaitLeader(c.Agents)
+			follower := c.Others(leader)[0]
+			c.StartWrapper(follower)
+			c.Owner(0)
+			c.Others(leader)[1].Proc.Kill()
 
-			stalled := map[string]*agent{"leader": leader, "follower": follower}[card]
+			stalled := map[string]*Agent{"leader": leader, "follower": follower}[card]
 			stick := make(chan struct{})
 			release := sync.OnceFunc(func() { close(stick) })
 			t.Cleanup(release)
 			disks[stalled].Slow(func() time.Duration { <-stick; return 0 })
-			net.Start(follower.i, lab.Command{Name: "a write", Args: follower.commandLine("put", "door", "open"), Env: follower.env})
+			net.Start(follower.Number, lab.Command{Name: "a write", Args: follower.CommandLine("put", "door", "open"), Env: follower.Env})
 			// The finding takes 30 s, which is longer than raft.Config.StallTicks and a TTL together.
-			stalled.awaitFinding("disk_stuck")
+			stalled.AwaitFinding("disk_stuck")
 			from := runs.Now()
-			lab.Eventually(t, "the program runs through the stall", c.ttl*slowness, func() error {
-				if first := c.workers()[0]; first.Last() < from {
+			lab.Eventually(t, "the program runs through the stall", c.TTL*Slowness, func() error {
+				if first := c.Workers()[0]; first.Last() < from {
 					return fmt.Errorf("it was last seen %v before the finding", from-first.Last())
 				}
 				return nil
 			})
 
 			release()
-			lab.Eventually(t, "the key is written", 30*time.Second*slowness, func() error {
-				_, err := follower.cli("", "get", "door")
+			lab.Eventually(t, "the key is written", 30*time.Second*Slowness, func() error {
+				_, err := follower.CLI("", "get", "door")
 				return err
 			})
-			if all := c.workers(); len(all) != 1 {
+			if all := c.Workers(); len(all) != 1 {
 				t.Errorf("the program was restarted: %+v", all)
 			}
 		})

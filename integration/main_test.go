@@ -14,22 +14,22 @@ import (
 
 // Environment variables of the test.
 const (
-	envBinary = "EDGERAFT_TEST_BINARY" // the program to test; by default the test builds it
+	EnvBinary = "EDGERAFT_TEST_BINARY" // the program to test; by default the test builds it
 	envRunner = "EDGERAFT_TEST_RUNNER" // runs binaries of another architecture
-	envRole   = "EDGERAFT_TEST_ROLE"   // makes this binary a helper program of a test
+	EnvRole   = "EDGERAFT_TEST_ROLE"   // makes this binary a helper program of a test
 )
 
 var (
-	// program is the program under test, after its runner if there is one.
-	program []string
-	// buildDir holds the programs that the tests build.
-	buildDir string
-	// slowness multiplies every deadline, because emulation is several times slower.
-	slowness time.Duration = 1
+	// Program is the program under test, after its runner if there is one.
+	Program []string
+	// BuildDir holds the programs that the tests build.
+	BuildDir string
+	// Slowness multiplies every deadline, because emulation is several times slower.
+	Slowness time.Duration = 1
 )
 
 func TestMain(m *testing.M) {
-	switch os.Getenv(envRole) {
+	switch os.Getenv(EnvRole) {
 	case roleDiscover:
 		discover(os.Args[1:])
 		return
@@ -51,7 +51,7 @@ func TestMain(m *testing.M) {
 
 func testAll(m *testing.M) int {
 	if runner := os.Getenv(envRunner); runner != "" {
-		program, slowness = append(program, runner), 5
+		Program, Slowness = append(Program, runner), 5
 	}
 	dir, err := os.MkdirTemp("", "edgeraft-integration-")
 	if err != nil {
@@ -59,8 +59,8 @@ func testAll(m *testing.M) int {
 		return 1
 	}
 	defer os.RemoveAll(dir)
-	buildDir = dir
-	binary := os.Getenv(envBinary)
+	BuildDir = dir
+	binary := os.Getenv(EnvBinary)
 	if binary == "" {
 		binary = filepath.Join(dir, "edgeraft")
 		if err := buildProgram(binary, ""); err != nil {
@@ -68,14 +68,14 @@ func testAll(m *testing.M) int {
 			return 1
 		}
 	}
-	program = append(program, binary)
+	Program = append(Program, binary)
 	return m.Run()
 }
 
-func emulated() bool { return os.Getenv(envRunner) != "" }
+func Emulated() bool { return os.Getenv(envRunner) != "" }
 
-func needMulticast(t testing.TB) {
-	if emulated() {
+func NeedMulticast(t testing.TB) {
+	if Emulated() {
 		t.Skip("NOT TESTED: multicast does not work under user-mode emulation")
 	}
 }

@@ -13,15 +13,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/seal"
 )
 
-// code returns the code of an agent's error answer, and "" for any other error.
-func code(err error) string {
-	var answer *client.Error
-	if errors.As(err, &answer) {
-		return answer.Code
-	}
-	return ""
-}
-
 // Members leave one after the other. A learner without a leader is not ready. A living voter cannot
 // be removed while another voter is dead. A removed device reports its removal. After the removal
 // of the leader another voter leads.
@@ -30,76 +21,76 @@ func TestMembersLeave(t *testing.T) {
 	const election = 500 * time.Millisecond
 	net := lab.New(t, 4)
 	key := seal.NewKey()
-	c := &cluster{t: t, net: net}
+	c := &Cluster{T: t, Net: net}
 	for i := range 4 {
-		a := newAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521,10.77.0.4:7521",
+		a := NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521,10.77.0.4:7521",
 			"EDGERAFT_BOOTSTRAP_EXPECT=3", "EDGERAFT_TIMING_HEARTBEAT=100ms", "EDGERAFT_TIMING_ELECTION="+election.String(), "EDGERAFT_DEAD_AFTER=0s")
-		if err := seal.WriteKeyFile(filepath.Join(a.dir, "cluster.key"), key, false); err != nil {
+		if err := seal.WriteKeyFile(filepath.Join(a.Dir, "cluster.key"), key, false); err != nil {
 			t.Fatal(err)
 		}
-		c.agents = append(c.agents, a)
-		a.start()
+		c.Agents = append(c.Agents, a)
+		a.Start()
 	}
-	c.awaitRoles(c.agents, 3, "", "at first")
-	id := func(a *agent) string {
-		st, err := a.status()
+	awaitRoles(c, c.Agents, 3, "", "at first")
+	id := func(a *Agent) string {
+		st, err := a.Status()
 		if err != nil {
 			t.Fatal(err)
 		}
 		return st.Node.ID
 	}
-	put := func(a *agent) error {
-		_, err := a.client.Put(t.Context(), "k", []byte("v"), client.PutOptions{})
+	put := func(a *Agent) error {
+		_, err := a.Client.Put(t.Context(), "k", []byte("v"), client.PutOptions{})
 		return err
 	}
-	saysRemoved := func(a *agent) {
+	saysRemoved := func(a *Agent) {
 		t.Helper()
-		lab.Eventually(t, a.name()+" says that it was removed", 60*time.Second*slowness, func() error {
-			if err := a.client.Ready(t.Context()); code(err) != api.CodeRemoved {
+		lab.Eventually(t, a.Name()+" says that it was removed", 60*time.Second*Slowness, func() error {
+			if err := a.Client.Ready(t.Context()); code(err) != api.CodeRemoved {
 				return errors.Join(errors.New("readyz does not say so"), err)
 			}
 			return nil
 		})
-		_, read := a.client.Get(t.Context(), "k", client.GetOptions{})
+		_, read := a.Client.Get(t.Context(), "k", client.GetOptions{})
 		if write := put(a); code(write) != api.CodeRemoved || code(read) != api.CodeRemoved {
-			t.Errorf("%s was removed; a write: %v, a read: %v", a.name(), write, read)
+			t.Errorf("%s was removed; a write: %v, a read: %v", a.Name(), write, read)
 		}
 	}
 
-	var learner *agent
-	for name, role := range c.roles(c.agents[0]) {
-		for _, a := range c.agents {
-			if a.name() == name && role == "learner" {
+	var learner *Agent
+	for name, role := range rolesOf(c, c.Agents[0]) {
+		for _, a := range c.Agents {
+			if a.Name() == name && role == "learner" {
 				learner = a
 			}
 		}
 	}
-	net.Isolate(learner.i)
-	lab.Eventually(t, "the learner is not ready without a leader", 60*time.Second*slowness, func() error {
-		st, err := learner.status()
-		if err == nil && (st.Cluster.Leader != "" || learner.client.Ready(t.Context()) == nil) {
+	net.Isolate(learner.Number)
+	lab.Eventually(t, "the learner is not ready without a leader", 60*time.Second*Slowness, func() error {
+		st, err := learner.Status()
+		if err == nil && (st.Cluster.Leader != "" || learner.Client.Ready(t.Context()) == nil) {
 			err = errors.New("it reports a leader, or is ready")
 		}
 		return err
 	})
 	net.Heal()
-	voters := c.others(learner)
-	leader := c.awaitLeader(c.agents)
-	if err := leader.client.RemoveMember(t.Context(), id(learner)); err != nil {
+	voters := c.Others(learner)
+	leader := c.AwaitLeader(c.Agents)
+	if err := leader.Client.RemoveMember(t.Context(), id(learner)); err != nil {
 		t.Fatal(err)
 	}
 	saysRemoved(learner)
 
-	var dead, other *agent
+	var dead, other *Agent
 	for _, a := range voters {
 		if a != leader {
 			dead, other = other, a
 		}
 	}
 	deadID := id(dead)
-	dead.proc.Kill()
-	lab.Eventually(t, "no living voter can be removed", 60*time.Second*slowness, func() error {
-		st, err := leader.status()
+	dead.Proc.Kill()
+	lab.Eventually(t, "no living voter can be removed", 60*time.Second*Slowness, func() error {
+		st, err := leader.Status()
 		for _, m := range st.Members {
 			if m.ID == deadID && *m.LastContactMS < election.Milliseconds() {
 				return errors.New("the dead one was heard a moment ago")
@@ -107,29 +98,29 @@ func TestMembersLeave(t *testing.T) {
 		}
 		return err
 	})
-	for _, on := range []*agent{leader, other} {
-		for _, who := range []*agent{leader, other} {
+	for _, on := range []*Agent{leader, other} {
+		for _, who := range []*Agent{leader, other} {
 			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-			if err := on.client.RemoveMember(ctx, id(who)); code(err) != api.CodeNoQuorum {
-				t.Errorf("removal of %s on %s, beside a dead voter: %v", who.name(), on.name(), err)
+			if err := on.Client.RemoveMember(ctx, id(who)); code(err) != api.CodeNoQuorum {
+				t.Errorf("removal of %s on %s, beside a dead voter: %v", who.Name(), on.Name(), err)
 			}
 			cancel()
 		}
 	}
-	if err := other.client.RemoveMember(t.Context(), deadID); err != nil {
+	if err := other.Client.RemoveMember(t.Context(), deadID); err != nil {
 		t.Fatal(err)
 	}
-	dead.start()
+	dead.Start()
 	saysRemoved(dead)
 
-	if err := leader.client.RemoveMember(t.Context(), id(leader)); err != nil {
+	if err := leader.Client.RemoveMember(t.Context(), id(leader)); err != nil {
 		t.Fatal(err)
 	}
 	began := time.Now()
-	lab.Eventually(t, "the successor commits", 60*time.Second*slowness, func() error { return put(other) })
+	lab.Eventually(t, "the successor commits", 60*time.Second*Slowness, func() error { return put(other) })
 	t.Logf("the successor commits after %v", time.Since(began))
 	saysRemoved(leader)
-	leader.proc.Kill()
-	leader.start()
+	leader.Proc.Kill()
+	leader.Start()
 	saysRemoved(leader)
 }

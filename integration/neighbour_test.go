@@ -15,8 +15,8 @@ func TestWritesKeepANeighbourReachableWithoutARP(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 2)
 	net.NoIPv6()
-	a := newAgent(t, net, 1)
-	formOf(t, a, newAgent(t, net, 2))
+	a := NewAgent(t, net, 1)
+	FormOf(t, a, NewAgent(t, net, 2))
 	ip := func(device int, command string) string {
 		out, err := exec.Command("ip", strings.Fields("-n "+net.Namespace(device)+" "+command)...).CombinedOutput()
 		if err != nil {
@@ -31,7 +31,7 @@ func TestWritesKeepANeighbourReachableWithoutARP(t *testing.T) {
 	doubt := "neigh change " + net.Addr(2) + " dev eth0 nud stale"
 	ip(1, doubt)
 	lab.Eventually(t, "the kernel trusts its neighbour again", time.Minute, func() error {
-		if _, err := a.propose("x"); err != nil {
+		if _, err := a.Propose("x"); err != nil {
 			return err
 		}
 		state := ip(1, "neigh show "+net.Addr(2))
@@ -43,7 +43,7 @@ func TestWritesKeepANeighbourReachableWithoutARP(t *testing.T) {
 		}
 		return fmt.Errorf("its entry is %s", state)
 	})
-	if dropped := a.mustStatus().Traffic.Dropped; dropped["too_short"] > 0 {
+	if dropped := a.MustStatus().Traffic.Dropped; dropped["too_short"] > 0 {
 		t.Errorf("the confirmations were sent as packets: %v", dropped)
 	}
 }

@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -9,26 +8,15 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-// awaitExactLines waits until a program has printed these lines and no others.
-func awaitExactLines(t *testing.T, out *collector, want ...string) {
-	t.Helper()
-	lab.Eventually(t, fmt.Sprintf("the program prints %q", want), time.Minute, func() error {
-		if got := out.String(); got != strings.Join(want, "\n")+"\n" {
-			return fmt.Errorf("it has printed %q", got)
-		}
-		return nil
-	})
-}
-
 func TestNodeExample(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "node", "nodejs")
-	a := newAgent(t, lab.New(t, 1), 1, "EDGERAFT_LIMITS_WATCH_HISTORY_BYTES=1048576")
-	a.start()
-	a.must("init")
-	a.must("put", "garden/mode", "spring")
-	var out collector
-	node := lab.Start(t, lab.Command{Name: "garden.mjs", Args: []string{"node", "../examples/node/garden.mjs"}, Env: a.env, Stdout: &out})
+	a := NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_LIMITS_WATCH_HISTORY_BYTES=1048576")
+	a.Start()
+	a.Must("init")
+	a.Must("put", "garden/mode", "spring")
+	var out Collector
+	node := lab.Start(t, lab.Command{Name: "garden.mjs", Args: []string{"node", "../examples/node/garden.mjs"}, Env: a.Env, Stdout: &out})
 	var printed []string
 	prints := func(lines ...string) {
 		t.Helper()
@@ -37,8 +25,8 @@ func TestNodeExample(t *testing.T) {
 	}
 	restartUnseen := func(meanwhile func()) {
 		node.Pause()
-		a.proc.Kill()
-		a.start()
+		a.Proc.Kill()
+		a.Start()
 		meanwhile()
 		node.Resume()
 	}
@@ -48,13 +36,13 @@ func TestNodeExample(t *testing.T) {
 	prints("watering bed 1")
 
 	restartUnseen(func() {
-		a.must("put", "garden/mode", "summer")
-		a.must("put", "garden/mode", "autumn")
+		a.Must("put", "garden/mode", "summer")
+		a.Must("put", "garden/mode", "autumn")
 	})
 	prints("put garden/mode summer", "put garden/mode autumn")
 
 	restartUnseen(func() {
-		a.must("put", "garden/mode", "winter")
+		a.Must("put", "garden/mode", "winter")
 		for range 25 { // more than the history holds
 			askSocket[any](a, "PUT /v1/kv/other", strings.Repeat("x", 60_000))
 		}

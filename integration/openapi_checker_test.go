@@ -18,14 +18,14 @@ import (
 // openAPIChecker calls an agent, and validates requests and answers against docs/openapi.yaml.
 type openAPIChecker struct {
 	t         *testing.T
-	agent     *agent
+	agent     *Agent
 	doc       *openapi3.T
 	router    routers.Router
 	succeeded map[*openapi3.Operation]bool
 	header    http.Header // of the next requests
 }
 
-func newOpenAPIChecker(t *testing.T, a *agent) *openAPIChecker {
+func newOpenAPIChecker(t *testing.T, a *Agent) *openAPIChecker {
 	doc, err := openapi3.NewLoader().LoadFromFile("../docs/openapi.yaml")
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func (c *openAPIChecker) check(call string, err error) {
 // open returns an answer with the schema of its body.
 func (c *openAPIChecker) open(call, body string, status int) (*http.Response, *openapi3.Schema) {
 	c.t.Helper()
-	answer := c.agent.openSocket(call, body, c.header)
+	answer := openSocket(c.agent, call, body, c.header)
 	c.t.Cleanup(func() { answer.Body.Close() })
 	if answer.StatusCode != status {
 		text, _ := io.ReadAll(answer.Body)

@@ -14,13 +14,13 @@ import (
 // TestOpenAPIMatchesAnswers gets a success and an error from each operation of docs/openapi.yaml.
 func TestOpenAPIMatchesAnswers(t *testing.T) {
 	t.Parallel()
-	a := newAgent(t, lab.New(t, 1), 1)
+	a := NewAgent(t, lab.New(t, 1), 1)
 	c := newOpenAPIChecker(t, a)
-	a.start()
+	a.Start()
 	c.ok("GET /healthz", "")
 	c.ok("GET /v1/status", "")
 	c.fails("GET /readyz", "", 503, "not_founded")
-	a.must("init")
+	a.Must("init")
 
 	c.keys()
 	c.locks()
@@ -40,7 +40,7 @@ func TestOpenAPIMatchesAnswers(t *testing.T) {
 	commands := c.stream("GET /v1/watch?commands=true&from=1")
 	commands("command")
 	object := c.stream("GET /v1/objects/sum/follow")
-	a.proc.Terminate(time.Minute)
+	a.Proc.Terminate(time.Minute)
 	commands("error")
 	object("error")
 }

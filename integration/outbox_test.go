@@ -29,7 +29,7 @@ type readingLogger struct {
 	direct       bool // the last reading was committed at once
 }
 
-func startReadings(t *testing.T, a *agent) *readingLogger {
+func startReadings(t *testing.T, a *Agent) *readingLogger {
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	l := &readingLogger{t: t, stop: func() { cancel(); running.Wait() }}
@@ -38,7 +38,7 @@ func startReadings(t *testing.T, a *agent) *readingLogger {
 		tick := time.Tick(100 * time.Millisecond)
 		for n := 0; ctx.Err() == nil; n++ {
 			<-tick
-			if queued, err := a.client.PutJobViaOutbox(ctx, testQueue, []byte(strconv.Itoa(n)), client.JobOptions{}); err == nil {
+			if queued, err := a.Client.PutJobViaOutbox(ctx, testQueue, []byte(strconv.Itoa(n)), client.JobOptions{}); err == nil {
 				l.note(n, queued)
 			}
 		}
@@ -58,7 +58,7 @@ func (l *readingLogger) note(n int, queued api.Queued) {
 
 func (l *readingLogger) await(what string, reached func() bool) {
 	l.t.Helper()
-	lab.Eventually(l.t, what, 3*time.Minute*slowness, func() error {
+	lab.Eventually(l.t, what, 3*time.Minute*Slowness, func() error {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if !reached() {
@@ -69,15 +69,15 @@ func (l *readingLogger) await(what string, reached func() bool) {
 }
 
 // forwardedValues waits until the outbox is empty, and returns the jobs of the queue.
-func (a *agent) forwardedValues() (values []string) {
-	a.t.Helper()
+func forwardedValues(a *Agent) (values []string) {
+	a.T.Helper()
 	var jobs []api.Job
-	lab.Eventually(a.t, "the outbox is empty", 2*time.Minute*slowness, func() error {
-		st, err := a.status()
+	lab.Eventually(a.T, "the outbox is empty", 2*time.Minute*Slowness, func() error {
+		st, err := a.Status()
 		if err != nil || len(st.Outbox.Queues) > 0 {
 			return fmt.Errorf("it has %+v (%v)", st.Outbox, err)
 		}
-		jobs, err = a.client.Jobs(a.t.Context(), testQueue, "")
+		jobs, err = a.Client.Jobs(a.T.Context(), testQueue, "")
 		return err
 	})
 	for _, j := range jobs {
@@ -87,50 +87,50 @@ func (a *agent) forwardedValues() (values []string) {
 	return values
 }
 
-func (a *agent) forwards(want ...string) {
-	a.t.Helper()
-	if got := a.forwardedValues(); !slices.Equal(got, want) {
-		a.t.Fatalf("the queue has %q, want %q", got, want)
+func forwards(a *Agent, want ...string) {
+	a.T.Helper()
+	if got := forwardedValues(a); !slices.Equal(got, want) {
+		a.T.Fatalf("the queue has %q, want %q", got, want)
 	}
 }
 
-func (a *agent) putInOutbox(values ...string) {
-	a.t.Helper()
+func putInOutbox(a *Agent, values ...string) {
+	a.T.Helper()
 	for _, v := range values {
-		a.answersWith("queue put --outbox "+testQueue+" "+v, "outbox")
+		answersWith(a, "queue put --outbox "+testQueue+" "+v, "outbox")
 	}
 }
 
 func TestOutboxThroughPartitionAndPowerCuts(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, lab.New(t, 3), "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521")
-	sensor := c.agents[2]
+	c := NewCluster(t, lab.New(t, 3), "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521")
+	sensor := c.Agents[2]
 	card := lab.NewCard(t, t.TempDir(), 256)
-	sensor.env = append(sensor.env, "EDGERAFT_DATA_DIR="+card.Dir+"/data")
-	c.form()
+	sensor.Env = append(sensor.Env, "EDGERAFT_DATA_DIR="+card.Dir+"/data")
+	c.Form()
 	l := startReadings(t, sensor)
 	l.await("readings are committed", func() bool { return l.direct })
 
-	c.net.Isolate(sensor.i)
+	c.Net.Isolate(sensor.Number)
 	for _, readings := range []int{400, 800} {
 		l.await("the outbox grows", func() bool { return l.inOutbox >= readings })
-		sensor.proc.Pause()
+		sensor.Proc.Pause()
 		card.Fail()
-		sensor.proc.Kill()
+		sensor.Proc.Kill()
 		card.CutPower()
-		sensor.start()
-		sensor.answersWith("queue put --outbox boots x", "outbox")
+		sensor.Start()
+		answersWith(sensor, "queue put --outbox boots x", "outbox")
 	}
 	l.await("the outbox has two minutes of readings", func() bool { return l.inOutbox >= 1200 })
-	sensor.awaitFinding("outbox_waiting")
-	sensor.answersWith("status", "OUTBOX", "no_leader")
-	c.net.Heal()
+	sensor.AwaitFinding("outbox_waiting")
+	answersWith(sensor, "status", "OUTBOX", "no_leader")
+	c.Net.Heal()
 	l.await("readings are committed again", func() bool { return l.direct })
 	l.stop()
 
 	arrived := map[int]bool{}
 	last := -1
-	for _, value := range sensor.forwardedValues() {
+	for _, value := range forwardedValues(sensor) {
 		n, err := strconv.Atoi(value)
 		if err != nil || n <= last {
 			t.Fatalf("reading %s follows %d", value, last)
@@ -146,51 +146,51 @@ func TestOutboxThroughPartitionAndPowerCuts(t *testing.T) {
 
 func TestOutboxBesideEarlierRelease(t *testing.T) {
 	t.Parallel()
-	c := releasedCluster(t, lab.FifthRelease)
-	sensor := c.agents[0]
-	sensor.upgrade()
-	sensor.awaitCLI("queue", "put", "--idempotency-key", "k", testQueue, "a")
-	c.net.Isolate(sensor.i)
-	sensor.putInOutbox("b", "c")
-	sensor.answersWith("queue put --outbox --after 1h later x", "outbox")
-	c.net.Heal()
-	sensor.awaitFinding("outbox_stuck", "later")
-	c.agents[1].awaitQueue(api.Queue{Waiting: 3})
-	sensor.answersWith("queue list later outbox", "x")
-	sensor.answersWith("queue drop later outbox", "1")
-	sensor.forwards("a", "b", "c")
+	c := ReleasedCluster(t, lab.FifthRelease)
+	sensor := c.Agents[0]
+	sensor.Upgrade()
+	sensor.AwaitCLI("queue", "put", "--idempotency-key", "k", testQueue, "a")
+	c.Net.Isolate(sensor.Number)
+	putInOutbox(sensor, "b", "c")
+	answersWith(sensor, "queue put --outbox --after 1h later x", "outbox")
+	c.Net.Heal()
+	sensor.AwaitFinding("outbox_stuck", "later")
+	awaitQueue(c.Agents[1], api.Queue{Waiting: 3})
+	answersWith(sensor, "queue list later outbox", "x")
+	answersWith(sensor, "queue drop later outbox", "1")
+	forwards(sensor, "a", "b", "c")
 
-	c.net.Isolate(sensor.i)
-	sensor.putInOutbox("d", "e")
-	sensor.awaitCLI("recover", "--yes", "--cluster-id", sensor.mustStatus().Cluster.ID)
-	sensor.forwards("a", "b", "c", "d", "e")
+	c.Net.Isolate(sensor.Number)
+	putInOutbox(sensor, "d", "e")
+	sensor.AwaitCLI("recover", "--yes", "--cluster-id", sensor.MustStatus().Cluster.ID)
+	forwards(sensor, "a", "b", "c", "d", "e")
 }
 
 func TestOutboxOnFullCard(t *testing.T) {
 	t.Parallel()
-	a := newLoneAgent(t)
-	a.smallDisk(64 << 20)
-	a.startAlone()
+	a := NewLoneAgent(t)
+	a.SmallDisk(64 << 20)
+	a.StartAlone()
 	for _, value := range []string{"a", "b"} { // without the file, and with it
-		empty := a.fillDisk()
-		_, err := a.client.PutJobViaOutbox(t.Context(), testQueue, make([]byte, 60_000), client.JobOptions{})
+		empty := a.FillDisk()
+		_, err := a.Client.PutJobViaOutbox(t.Context(), testQueue, make([]byte, 60_000), client.JobOptions{})
 		if client.Code(err) != api.CodeOutboxFull {
 			t.Fatalf("a put on a full card: %v", err)
 		}
-		a.awaitFinding("outbox_full")
+		a.AwaitFinding("outbox_full")
 		empty()
-		a.putInOutbox(value)
+		putInOutbox(a, value)
 	}
-	a.must("init")
-	a.forwards("a", "b")
+	a.Must("init")
+	forwards(a, "a", "b")
 }
 
 func TestOutboxOnFailingCard(t *testing.T) {
 	t.Parallel()
-	a := newLoneAgent(t)
-	disk := lab.Disk(t, a.path("data"))
-	a.startAlone()
-	a.putInOutbox("a")
+	a := NewLoneAgent(t)
+	disk := lab.Disk(t, a.Path("data"))
+	a.StartAlone()
+	putInOutbox(a, "a")
 	disk.Fail(func(e powercut.Event) syscall.Errno {
 		if e.Kind == powercut.Sync {
 			return syscall.ENOSPC // unlike that of a write, it is final
@@ -198,24 +198,24 @@ func TestOutboxOnFailingCard(t *testing.T) {
 		return 0
 	})
 	put := []string{"queue", "put", "--outbox", testQueue, "refused"}
-	a.fails(put, 1, "restart")
+	a.Fails(put, 1, "restart")
 	disk.Fail(nil)
-	a.fails(put, 1, "restart")
-	a.awaitFinding("outbox_failed")
-	a.proc.Kill()
-	a.startAlone()
-	a.putInOutbox("b")
-	a.must("init")
-	a.forwards("a", "b")
+	a.Fails(put, 1, "restart")
+	a.AwaitFinding("outbox_failed")
+	a.Proc.Kill()
+	a.StartAlone()
+	putInOutbox(a, "b")
+	a.Must("init")
+	forwards(a, "a", "b")
 }
 
 func TestOutboxWithDamagedFile(t *testing.T) {
 	t.Parallel()
-	a := newLoneAgent(t)
-	a.startAlone()
-	a.putInOutbox("a", "unlucky", "c")
-	a.proc.Kill()
-	file := a.path("data/outbox.db")
+	a := NewLoneAgent(t)
+	a.StartAlone()
+	putInOutbox(a, "a", "unlucky", "c")
+	a.Proc.Kill()
+	file := a.Path("data/outbox.db")
 	content, err := os.ReadFile(file)
 	if err == nil {
 		err = os.WriteFile(file, bytes.ReplaceAll(content, []byte("unlucky"), []byte("unluckY")), 0o600)
@@ -223,35 +223,35 @@ func TestOutboxWithDamagedFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.startAlone()
-	a.must("init")
-	a.awaitFinding("outbox_damaged")
-	a.forwards("a", "c")
+	a.StartAlone()
+	a.Must("init")
+	a.AwaitFinding("outbox_damaged")
+	forwards(a, "a", "c")
 }
 
 func TestOutboxKeepsTheTimesOfJobs(t *testing.T) {
 	t.Parallel()
-	a := newAgent(t, lab.New(t, 1), 1, "EDGERAFT_DISCOVERY=off")
-	a.start()
-	a.putInOutbox("late --within 1ms", "later --after 1h", "timely --within 1h")
-	a.must("init")
-	a.forwards("late", "later", "timely")
-	a.work("sleep 600")
-	a.awaitQueue(api.Queue{Running: 1, Failed: 1})
-	a.answersWith("queue list water running", "timely")
-	a.answersWith("queue list water scheduled", "later")
+	a := NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_DISCOVERY=off")
+	a.Start()
+	putInOutbox(a, "late --within 1ms", "later --after 1h", "timely --within 1h")
+	a.Must("init")
+	forwards(a, "late", "later", "timely")
+	work(a, "sleep 600")
+	awaitQueue(a, api.Queue{Running: 1, Failed: 1})
+	answersWith(a, "queue list water running", "timely")
+	answersWith(a, "queue list water scheduled", "later")
 }
 
 // The file is made and grows meanwhile, and writes in flight are torn.
 func TestOutboxSurvivesPowerCutAtEveryWrite(t *testing.T) {
 	t.Parallel()
-	a := newLoneAgent(t)
-	disk := lab.Disk(t, a.path("data"))
-	a.startAlone()
+	a := NewLoneAgent(t)
+	disk := lab.Disk(t, a.Path("data"))
+	a.StartAlone()
 	first := disk.Len()
 	var acknowledged []int // positions in the recording
 	for range 12 {
-		a.putInOutbox(fmt.Sprintf("%03000d", 0))
+		putInOutbox(a, fmt.Sprintf("%03000d", 0))
 		acknowledged = append(acknowledged, disk.Len())
 	}
 	history := powercut.NewHistory(disk.Recording(), powercut.Faults{})

@@ -2,7 +2,6 @@ package integration
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -20,24 +19,22 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-var programSeeds = flag.Int("program-seeds", 10, "the number of random Python programs, and of starts of each Go program")
-
 // debianPython has the modules of Debian's packages.
 const debianPython = "/usr/bin/python3"
 
 func needPython(t *testing.T) {
 	t.Helper()
-	if emulated() {
+	if Emulated() {
 		t.Skip("not a matter of the processor")
 	}
 	lab.NeedCommand(t, "python3", "python3")
 }
 
 // python runs a script on a device with a module, and returns what it prints. Bank is the class of the example.
-func (a *agent) python(module, script string) string {
-	a.t.Helper()
+func python(a *Agent, module, script string) string {
+	a.T.Helper()
 	cmd := exec.Command("python3", "-B", "-c", "import edgeraft\nfrom bank import Bank\ner = edgeraft.connect(timeout=120)\n"+script)
-	cmd.Env = append(cmd.Environ(), append([]string{"PYTHONPATH=" + module + ":../examples/bank"}, a.env...)...)
+	cmd.Env = append(cmd.Environ(), append([]string{"PYTHONPATH=" + module + ":../examples/bank"}, a.Env...)...)
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
@@ -47,10 +44,10 @@ func (a *agent) python(module, script string) string {
 	return strings.TrimSpace(string(out))
 }
 
-func (a *agent) pythonSays(module, script, want string) {
-	a.t.Helper()
-	if got := a.python(module, script); !strings.Contains(got, want) {
-		a.t.Errorf("%s on %s with %s printed %q, want %q", script, a.name(), module, got, want)
+func pythonSays(a *Agent, module, script, want string) {
+	a.T.Helper()
+	if got := python(a, module, script); !strings.Contains(got, want) {
+		a.T.Errorf("%s on %s with %s printed %q, want %q", script, a.Name(), module, got, want)
 	}
 }
 
@@ -61,7 +58,7 @@ func TestRandomPythonPrograms(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command("python3", "-B", "../python/tests/random_programs.py", program[0], "1", strconv.Itoa(*programSeeds))
+	cmd := exec.Command("python3", "-B", "../python/tests/random_programs.py", Program[0], "1", strconv.Itoa(*programSeeds))
 	cmd.Env = append(cmd.Environ(), "PYTHONPATH="+module)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -76,7 +73,7 @@ func TestPythonOutcomes(t *testing.T) {
 	needPython(t)
 	env := []string{
 		"PYTHONPATH=../python:../python/tests",
-		envBinary + "=" + program[len(program)-1],
+		EnvBinary + "=" + Program[len(Program)-1],
 		"EDGERAFT_TEST_OLDER=" + lab.ReleaseBinary(t, lab.FourthRelease),
 		"EDGERAFT_TEST_SIXTH=" + lab.ReleaseBinary(t, lab.SixthRelease),
 		"EDGERAFT_TEST_MODULES=" + lab.ReleaseModule(t, lab.FourthRelease) + " " + lab.ReleaseModule(t, lab.FifthRelease) + " " + lab.ReleaseModule(t, lab.SixthRelease),
@@ -103,45 +100,45 @@ func TestPythonModuleOfARelease(t *testing.T) {
 // afterTuple is what the old module says once the object has a type that JSON lacks.
 func pythonModuleOfRelease(t *testing.T, revision, afterTuple string) {
 	old, present := lab.ReleaseModule(t, revision), "../python"
-	c := releasedCluster(t, revision)
+	c := ReleasedCluster(t, revision)
 	const deposits = "bank = er.replicate('bank', Bank())\nprint('ann has', [bank.deposit('ann', 1) for _ in range(200)][-1])"
 	balance := 0
 	takeTurns := func() {
 		for i, module := range []string{old, present, old} {
 			balance += 200
-			c.agents[i].pythonSays(module, deposits, fmt.Sprint("ann has ", balance))
+			pythonSays(c.Agents[i], module, deposits, fmt.Sprint("ann has ", balance))
 		}
 	}
 	takeTurns()
-	for _, a := range c.agents {
-		a.upgrade()
+	for _, a := range c.Agents {
+		a.Upgrade()
 	}
 	takeTurns()
-	if o, err := c.agents[0].client.Object(t.Context(), "bank"); err != nil || len(o.Differing)+len(o.Stopped) > 0 {
+	if o, err := c.Agents[0].Client.Object(t.Context(), "bank"); err != nil || len(o.Differing)+len(o.Stopped) > 0 {
 		t.Errorf("%+v, %v", o, err)
 	}
-	c.agents[1].pythonSays(present, "print('got', er.replicate('bank', Bank()).deposit((1, 2), 3))", "got 3")
-	c.agents[0].pythonSays(old, deposits, afterTuple)
+	pythonSays(c.Agents[1], present, "print('got', er.replicate('bank', Bank()).deposit((1, 2), 3))", "got 3")
+	pythonSays(c.Agents[0], old, deposits, afterTuple)
 }
 
 func TestPythonObjectOnADeviceAlone(t *testing.T) {
 	t.Parallel()
 	needPython(t)
-	c := releasedCluster(t, "")
-	a := c.agents[0]
-	a.pythonSays("../python", "print('has', er.replicate('bank', Bank()).deposit('ann', 5))", "has 5")
-	for _, each := range slices.Backward(c.agents) {
-		each.proc.Terminate(30 * time.Second * slowness)
+	c := ReleasedCluster(t, "")
+	a := c.Agents[0]
+	pythonSays(a, "../python", "print('has', er.replicate('bank', Bank()).deposit('ann', 5))", "has 5")
+	for _, each := range slices.Backward(c.Agents) {
+		each.Proc.Terminate(30 * time.Second * Slowness)
 	}
-	a.start()
-	a.pythonSays("../python", "print('has', er.replicate('bank', Bank(), stale=True).balance('ann'))", "has 5")
-	c.agents[1].start()
-	a.pythonSays("../python", fmt.Sprintf(`import os
+	a.Start()
+	pythonSays(a, "../python", "print('has', er.replicate('bank', Bank(), stale=True).balance('ann'))", "has 5")
+	c.Agents[1].Start()
+	pythonSays(a, "../python", fmt.Sprintf(`import os
 bank = er.replicate('bank', Bank())
 bank.deposit('ann', 1)
 os.kill(%d, 9)
 next(item for item in er.watch(progress=True) if item.kind == 'no_leader')
-print('has', edgeraft.stale(bank).balance('ann'))`, c.agents[1].proc.PID()), "has 6")
+print('has', edgeraft.stale(bank).balance('ann'))`, c.Agents[1].Proc.PID()), "has 6")
 }
 
 // Each customer gets the balances 1, 2, 3 and so on, and no error, although the agent is killed.
@@ -153,9 +150,9 @@ func TestBankOnTheWeb(t *testing.T) {
 		"gunicorn": "gunicorn --preload --workers 2 --timeout 0 --worker-class uvicorn.workers.UvicornH11Worker bank_web:preloaded --bind unix:",
 		"uvicorn":  "uvicorn --loop uvloop --log-level warning bank_web:awaiting --uds=",
 	}
-	a := newAgent(t, lab.New(t, 1), 1)
-	a.start()
-	a.must("init")
+	a := NewAgent(t, lab.New(t, 1), 1)
+	a.Start()
+	a.Must("init")
 	var customers sync.WaitGroup
 	var closing atomic.Bool
 	var balances []*atomic.Int64
@@ -164,7 +161,7 @@ func TestBankOnTheWeb(t *testing.T) {
 	for name, command := range servers {
 		socket := filepath.Join(t.TempDir(), "w")
 		server := lab.Start(t, lab.Command{Name: name, Args: append([]string{debianPython, "-B", "-m"}, strings.Fields(command+socket)...),
-			Env: append([]string{"PYTHONPATH=../python:../examples/bank:testdata"}, a.env...)})
+			Env: append([]string{"PYTHONPATH=../python:../examples/bank:testdata"}, a.Env...)})
 		if name == "gunicorn" {
 			t.Cleanup(func() { server.Terminate(time.Minute) }) // its workers would outlive a kill
 		}
@@ -196,8 +193,8 @@ func TestBankOnTheWeb(t *testing.T) {
 		if kills == 3 {
 			break
 		}
-		a.proc.Kill()
-		a.start()
+		a.Proc.Kill()
+		a.Start()
 	}
 }
 

@@ -15,7 +15,7 @@ func TestPythonQueues(t *testing.T) {
 	t.Parallel()
 	env := []string{
 		"PYTHONPATH=../python:../python/tests",
-		envBinary + "=" + program[len(program)-1],
+		EnvBinary + "=" + Program[len(Program)-1],
 		"EDGERAFT_TEST_OLDER=" + lab.ReleaseBinary(t, lab.FourthRelease),
 	}
 	for name, python := range pythons(t) {
@@ -34,23 +34,23 @@ func TestPythonQueues(t *testing.T) {
 func TestPythonThroughNetworkOutage(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "python3", "python3")
-	c := &cluster{t: t, net: lab.New(t, 3)}
+	c := &Cluster{T: t, Net: lab.New(t, 3)}
 	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, c.net, i+1, peersOf(3)...))
+		c.Agents = append(c.Agents, NewAgent(t, c.Net, i+1, PeersOf(3)...))
 	}
-	c.form()
-	outputs := make([]collector, len(c.agents))
+	c.Form()
+	outputs := make([]Collector, len(c.Agents))
 	var programs []*lab.Process
-	for i, a := range c.agents {
-		programs = append(programs, lab.Start(t, lab.Command{Name: "the gardener of " + a.name(), Stdout: &outputs[i],
-			Env: append([]string{"PYTHONPATH=../python"}, a.env...), Args: []string{"python3", "-Bu", "testdata/gardener.py", a.name()}}))
+	for i, a := range c.Agents {
+		programs = append(programs, lab.Start(t, lab.Command{Name: "the gardener of " + a.Name(), Stdout: &outputs[i],
+			Env: append([]string{"PYTHONPATH=../python"}, a.Env...), Args: []string{"python3", "-Bu", "testdata/gardener.py", a.Name()}}))
 	}
 	allPrint := func(lines ...string) {
 		for i := range outputs {
 			awaitExactLines(t, &outputs[i], lines...)
 		}
 	}
-	one := c.agents[0]
+	one := c.Agents[0]
 	alive := func() map[string]uint64 { // the index of each key's last change
 		indexes := map[string]uint64{}
 		for _, item := range askSocket[api.List](one, "GET /v1/kv?prefix=alive/", "").Items {
@@ -61,10 +61,10 @@ func TestPythonThroughNetworkOutage(t *testing.T) {
 	allPrint("attempt 1")
 	want := alive()
 
-	c.net.Partition([]int{1}, []int{2})
+	c.Net.Partition([]int{1}, []int{2})
 	allPrint("attempt 1", "lost")
 	lab.Eventually(t, "the outage has lasted two TTLs", time.Minute, func() error {
-		status, err := one.status()
+		status, err := one.Status()
 		if err != nil {
 			return err
 		}
@@ -73,11 +73,11 @@ func TestPythonThroughNetworkOutage(t *testing.T) {
 		}
 		return nil
 	})
-	c.net.Heal()
+	c.Net.Heal()
 	allPrint("attempt 1", "lost", "given back", "attempt 2")
 
 	programs[0].Kill()
-	delete(want, "alive/"+one.name())
+	delete(want, "alive/"+one.Name())
 	lab.Eventually(t, "the key of the dead program goes, and the others were never put again", time.Minute, func() error {
 		if got := alive(); !maps.Equal(got, want) {
 			return fmt.Errorf("the keys are %v, want %v", got, want)

@@ -12,54 +12,25 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-// pythons returns the commands that run the Python of each supported Debian release. The Python of
-// another release runs from unpacked packages with its own libraries.
-func pythons(t *testing.T) map[string][]string {
-	t.Helper()
-	lab.NeedCommand(t, "python3", "python3")
-	found := map[string][]string{"of this machine": {"python3"}}
-	for _, suite := range []string{"bullseye", "trixie"} {
-		root := lab.DebianRoot(t, suite, "extract", "python3-minimal", "libpython3-stdlib")
-		found[suite] = []string{
-			"env", "PYTHONHOME=" + root + "/usr", fileIn(t, root, "lib/*/ld-linux*"), "--library-path",
-			filepath.Dir(fileIn(t, root, "lib/*/libc.so.*")) + ":" + filepath.Dir(fileIn(t, root, "lib/*/libz.so.*")),
-			fileIn(t, root, "bin/python3.*"),
-		}
-	}
-	return found
-}
-
-// fileIn finds a file in a root file system, in / or in /usr.
-func fileIn(t *testing.T, root, pattern string) string {
-	t.Helper()
-	for _, dir := range []string{root, filepath.Join(root, "usr")} {
-		if files, err := filepath.Glob(filepath.Join(dir, pattern)); err == nil && len(files) > 0 {
-			return files[0]
-		}
-	}
-	t.Fatalf("%s has no %s", root, pattern)
-	return ""
-}
-
 // TestPythonClient runs the tests of the Python client from its wheel with each version of Python.
 // Meanwhile the agent is killed and restarted.
 func TestPythonClient(t *testing.T) {
 	t.Parallel()
-	if emulated() {
+	if Emulated() {
 		t.Skip("not a matter of the processor")
 	}
 	versions := pythons(t)
-	a := newAgent(t, lab.New(t, 1), 1)
-	a.start()
-	a.must("init")
+	a := NewAgent(t, lab.New(t, 1), 1)
+	a.Start()
+	a.Must("init")
 	dist := t.TempDir()
 	if out, err := exec.Command("../scripts/wheel.sh", "1.0", dist).CombinedOutput(); err != nil {
 		t.Fatalf("wheel.sh: %v\n%s", err, out)
 	}
-	env := append([]string{"PYTHONPATH=" + filepath.Join(dist, "edgeraft-1.0-py3-none-any.whl"), "PYTHONDONTWRITEBYTECODE=1"}, a.env...)
-	clients, outputs := map[string]*lab.Process{}, map[string]*collector{}
+	env := append([]string{"PYTHONPATH=" + filepath.Join(dist, "edgeraft-1.0-py3-none-any.whl"), "PYTHONDONTWRITEBYTECODE=1"}, a.Env...)
+	clients, outputs := map[string]*lab.Process{}, map[string]*Collector{}
 	for name, python := range versions {
-		outputs[name] = new(collector)
+		outputs[name] = new(Collector)
 		clients[name] = lab.Start(t, lab.Command{Name: "the Python " + name, Env: env, Stdout: outputs[name],
 			Args: append(python, "-X", "dev", "-W", "error", "../python/tests/test_client.py")})
 	}
@@ -74,9 +45,9 @@ func TestPythonClient(t *testing.T) {
 		}
 	}
 	all("ready")
-	a.proc.Kill()
+	a.Proc.Kill()
 	all("lost")
-	a.start()
+	a.Start()
 	for name, client := range clients {
 		if err := client.Wait(2 * time.Minute); err != nil {
 			t.Errorf("the Python %s: %v\n%s", name, err, client.Log())

@@ -14,10 +14,10 @@ import (
 const restarted = "while os.fork(): os.wait()\nimport ctypes; ctypes.CDLL(None).prctl(1, 9)\n"
 
 // awaitQueueWhere waits until the only queue, with or without jobs, meets a condition.
-func (a *agent) awaitQueueWhere(what string, holds func(api.Queue) bool) (q api.Queue) {
-	a.t.Helper()
-	lab.Eventually(a.t, what, 2*time.Minute*slowness, func() error {
-		all, err := a.client.Queues(a.t.Context())
+func awaitQueueWhere(a *Agent, what string, holds func(api.Queue) bool) (q api.Queue) {
+	a.T.Helper()
+	lab.Eventually(a.T, what, 2*time.Minute*Slowness, func() error {
+		all, err := a.Client.Queues(a.T.Context())
 		q = append(append(all.Queues, all.Idle...), api.Queue{})[0]
 		if err == nil && !holds(q) {
 			return fmt.Errorf("the queue is %+v", q)
@@ -27,33 +27,33 @@ func (a *agent) awaitQueueWhere(what string, holds func(api.Queue) bool) (q api.
 	return q
 }
 
-func (a *agent) awaitWorkerCount(n int) {
-	a.t.Helper()
-	a.awaitQueueWhere(fmt.Sprintf("the queue has %d workers", n), func(q api.Queue) bool { return q.Workers == n })
+func awaitWorkerCount(a *Agent, n int) {
+	a.T.Helper()
+	awaitQueueWhere(a, fmt.Sprintf("the queue has %d workers", n), func(q api.Queue) bool { return q.Workers == n })
 }
 
 func TestQueueOutlastsBrokenWorker(t *testing.T) {
 	t.Parallel()
-	for name, startBroken := range map[string]func(*agent) *lab.Process{
-		"that stays": func(a *agent) *lab.Process { return a.work("echo no printer; false") },
-		"that exits": func(a *agent) *lab.Process {
-			return a.startPython(restarted + "for job in er.queue('water'):\n    with job: sys.exit('no printer')")
+	for name, startBroken := range map[string]func(*Agent) *lab.Process{
+		"that stays": func(a *Agent) *lab.Process { return work(a, "echo no printer; false") },
+		"that exits": func(a *Agent) *lab.Process {
+			return startPython(a, restarted+"for job in er.queue('water'):\n    with job: sys.exit('no printer')")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := releasedCluster(t, "")
-			healthy := c.agents[0]
+			c := ReleasedCluster(t, "")
+			healthy := c.Agents[0]
 			for range 20 {
-				healthy.must("queue", "put", "--attempts", "2", testQueue, "page")
+				healthy.Must("queue", "put", "--attempts", "2", testQueue, "page")
 			}
-			paper := healthy.path("paper") // keeps the jobs until the broken worker has started
-			awaitOutput(t, healthy.work("echo printing; until sleep 0.3; test -e "+paper+"; do :; done"), "printing")
-			awaitOutput(t, startBroken(c.agents[1]), "no printer")
-			writeProgram(t, paper, "")
-			q := healthy.awaitQueueWhere("no job is left to do", func(q api.Queue) bool { return q.Waiting+q.Running+q.Paused == 0 })
+			paper := healthy.Path("paper") // keeps the jobs until the broken worker has started
+			awaitOutput(t, work(healthy, "echo printing; until sleep 0.3; test -e "+paper+"; do :; done"), "printing")
+			awaitOutput(t, startBroken(c.Agents[1]), "no printer")
+			WriteProgram(t, paper, "")
+			q := awaitQueueWhere(healthy, "no job is left to do", func(q api.Queue) bool { return q.Waiting+q.Running+q.Paused == 0 })
 			if q.Failed > 0 {
-				t.Errorf("jobs were set aside:\n%s", healthy.must("queue", "list", testQueue))
+				t.Errorf("jobs were set aside:\n%s", healthy.Must("queue", "list", testQueue))
 			}
 		})
 	}
@@ -61,23 +61,23 @@ func TestQueueOutlastsBrokenWorker(t *testing.T) {
 
 func TestQueueRunsJobThatASuspendedWorkerGot(t *testing.T) {
 	t.Parallel()
-	a := loneAgent(t)
-	worker := a.work(sayJob, "--ttl", "5s")
-	a.awaitWorkerCount(1)
+	a := LoneAgent(t)
+	worker := work(a, sayJob, "--ttl", "5s")
+	awaitWorkerCount(a, 1)
 	worker.Pause()
-	a.putFragile("bed 1")
-	a.awaitWorkerCount(0)
-	a.answersWith("queue list water waiting", "bed 1")
+	putFragile(a, "bed 1")
+	awaitWorkerCount(a, 0)
+	answersWith(a, "queue list water waiting", "bed 1")
 	worker.Resume()
 	awaitOutput(t, worker, "bed 1")
-	a.awaitQueue(api.Queue{})
+	awaitQueue(a, api.Queue{})
 }
 
 // The child keeps the connection open on which its dead parent has waited.
 func TestQueueRunsJobThatADeadWorkerGot(t *testing.T) {
 	t.Parallel()
-	a := loneAgent(t)
-	worker := a.startPython(`
+	a := LoneAgent(t)
+	worker := startPython(a, `
 import threading
 if os.fork():
     os.wait()
@@ -87,27 +87,27 @@ threading.Thread(target=list, args=[er.queue('water', ttl=5)]).start()
 next(er.watch('die'))
 if os.fork(): os.kill(os.getpid(), signal.SIGKILL)
 signal.pause()`)
-	a.awaitWorkerCount(1)
-	a.must("put", "die", "now")
+	awaitWorkerCount(a, 1)
+	a.Must("put", "die", "now")
 	awaitOutput(t, worker, "dead")
-	a.putFragile("bed 1")
-	a.awaitWorkerCount(0)
-	awaitOutput(t, a.work(sayJob), "bed 1")
+	putFragile(a, "bed 1")
+	awaitWorkerCount(a, 0)
+	awaitOutput(t, work(a, sayJob), "bed 1")
 }
 
 func TestQueueSetsAsideJobThatKillsItsWorker(t *testing.T) {
 	t.Parallel()
-	a := loneAgent(t)
-	a.putFragile("poison")
-	a.putFragile("bed 1")
-	worker := a.startPython(restarted + `
+	a := LoneAgent(t)
+	putFragile(a, "poison")
+	putFragile(a, "bed 1")
+	worker := startPython(a, restarted+`
 for job in er.queue('water', ttl=5):
     with job:
         if job.value == 'poison': os.kill(os.getpid(), signal.SIGKILL)
         print(job.value)`)
 	awaitOutput(t, worker, "bed 1")
-	a.awaitQueue(api.Queue{Failed: 1})
-	jobs, err := a.client.Jobs(t.Context(), testQueue, api.JobFailed)
+	awaitQueue(a, api.Queue{Failed: 1})
+	jobs, err := a.Client.Jobs(t.Context(), testQueue, api.JobFailed)
 	if err != nil || jobs[0].Attempts != 1 {
 		t.Errorf("the failed jobs are %+v, want one attempt: %v", jobs, err)
 	}
@@ -115,11 +115,11 @@ for job in er.queue('water', ttl=5):
 
 func TestQueueNeverCountsACommandThatCannotStart(t *testing.T) {
 	t.Parallel()
-	a := loneAgent(t)
-	a.putFragile("bed 1")
-	writeProgram(t, a.path("broken"), "#!"+a.path("missing")+"\n")
+	a := LoneAgent(t)
+	putFragile(a, "bed 1")
+	WriteProgram(t, a.Path("broken"), "#!"+a.Path("missing")+"\n")
 	for range 12 { // more than the returns that are free
-		a.expect(1, "broken", "queue", "work", testQueue, "--", a.path("broken"))
+		a.Expect(1, "broken", "queue", "work", testQueue, "--", a.Path("broken"))
 	}
-	a.answersWith("queue list water waiting", "bed 1")
+	answersWith(a, "queue list water waiting", "bed 1")
 }

@@ -16,91 +16,84 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-const (
-	jobsPerCut = 2000
-	producers  = 16
-	// smallLog makes an agent take a snapshot after 256 KiB of entries.
-	smallLog = "EDGERAFT_LIMITS_LOG_BYTES=1048576"
-)
-
 func TestQueueThroughPowerCuts(t *testing.T) {
 	t.Parallel()
 	t.Run("UDP", func(t *testing.T) {
-		c := &cluster{t: t, net: lab.New(t, 3)}
+		c := &Cluster{T: t, Net: lab.New(t, 3)}
 		for i := range 3 {
-			c.agents = append(c.agents, newAgent(t, c.net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521"))
+			c.Agents = append(c.Agents, NewAgent(t, c.Net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521"))
 		}
 		newWorkshop(c).survive()
 	})
 	t.Run("Mosquitto", func(t *testing.T) {
-		c, _ := throughBroker(t, false)
+		c, _ := ThroughBroker(t, false)
 		newWorkshop(c).survive()
 	})
 }
 
 // workshop is a cluster whose devices each have a card and a process of queueWorkers.
 type workshop struct {
-	*cluster
+	*Cluster
 	journal jobJournal
-	cards   map[*agent]*lab.Card
-	workers map[*agent]*lab.Process
+	cards   map[*Agent]*lab.Card
+	workers map[*Agent]*lab.Process
 	jobs    int // given to the producers so far
 }
 
-func newWorkshop(c *cluster) *workshop {
+func newWorkshop(c *Cluster) *workshop {
 	w := &workshop{
-		cluster: c, journal: jobJournal(filepath.Join(c.t.TempDir(), "journal")),
-		cards: map[*agent]*lab.Card{}, workers: map[*agent]*lab.Process{},
+		Cluster: c, journal: jobJournal(filepath.Join(c.T.TempDir(), "journal")),
+		cards: map[*Agent]*lab.Card{}, workers: map[*Agent]*lab.Process{},
 	}
-	for _, a := range c.agents {
-		w.cards[a] = lab.NewCard(c.t, c.t.TempDir(), 256)
-		a.env = append(a.env, smallLog, "EDGERAFT_DATA_DIR="+filepath.Join(w.cards[a].Dir, "data"))
+	for _, a := range c.Agents {
+		w.cards[a] = lab.NewCard(c.T, c.T.TempDir(), 256)
+		a.Env = append(a.Env, smallLog, "EDGERAFT_DATA_DIR="+filepath.Join(w.cards[a].Dir, "data"))
 	}
-	c.form()
-	for _, a := range c.agents {
+	c.Form()
+	for _, a := range c.Agents {
 		w.startWorkers(a)
 	}
 	return w
 }
 
-func (w *workshop) startWorkers(a *agent) {
-	w.workers[a] = w.net.Start(a.i, lab.Command{
-		Name: "the workers of " + a.name(),
-		Args: []string{os.Args[0], a.name(), string(w.journal), a.path("hold")},
-		Env:  append(slices.Clone(a.env), envRole+"="+roleQueueWorkers),
+func (w *workshop) startWorkers(a *Agent) {
+	w.workers[a] = w.Net.Start(a.Number, lab.Command{
+		Name: "the workers of " + a.Name(),
+		Args: []string{os.Args[0], a.Name(), string(w.journal), a.Path("hold")},
+		Env:  append(slices.Clone(a.Env), EnvRole+"="+roleQueueWorkers),
 	})
 }
 
 func (w *workshop) survive() {
-	w.cutDuringWork(w.others(w.awaitLeader(w.agents))[0])
+	w.cutDuringWork(w.Others(w.AwaitLeader(w.Agents))[0])
 	for range 2 {
-		w.cutDuringWork(w.awaitLeader(w.agents))
+		w.cutDuringWork(w.AwaitLeader(w.Agents))
 		// Only a cut of all devices shows an acknowledgement that came before its flush.
-		w.cutDuringWork(w.agents...)
+		w.cutDuringWork(w.Agents...)
 	}
-	for _, a := range w.agents {
-		a.awaitQueue(api.Queue{})
-		if a.mustStatus().Storage.Snapshot == 0 {
-			w.t.Errorf("%s has no snapshot", a)
+	for _, a := range w.Agents {
+		awaitQueue(a, api.Queue{})
+		if a.MustStatus().Storage.Snapshot == 0 {
+			w.T.Errorf("%s has no snapshot", a)
 		}
 		w.killWorkers(a)
 	}
-	judge := judgeJobs(w.journal.read(w.t))
+	judge := judgeJobs(w.journal.read(w.T))
 	for _, fault := range judge.faults[:min(len(judge.faults), 20)] {
-		w.t.Error(fault)
+		w.T.Error(fault)
 	}
 	// Each worker may miss one acknowledgement at each cut, and one at the end.
-	missed := (w.jobs/jobsPerCut + 1) * len(w.agents) * workersPerDevice
+	missed := (w.jobs/jobsPerCut + 1) * len(w.Agents) * workersPerDevice
 	if judge.count(stepPut) != w.jobs || judge.count(stepDone) < w.jobs-missed {
-		w.t.Errorf("the journal lacks acknowledgements for %d jobs", w.jobs)
+		w.T.Errorf("the journal lacks acknowledgements for %d jobs", w.jobs)
 	}
-	w.t.Logf("%d puts and %d dones acknowledged, %d attempts cut off, %d faults",
+	w.T.Logf("%d puts and %d dones acknowledged, %d attempts cut off, %d faults",
 		judge.count(stepPut), judge.count(stepDone), judge.interrupted, len(judge.faults))
 }
 
 // cutDuringWork puts jobsPerCut jobs, and cuts the power of the victims after half of them.
-func (w *workshop) cutDuringWork(victims ...*agent) {
-	ctx, cancel := context.WithTimeout(w.t.Context(), 5*time.Minute*slowness)
+func (w *workshop) cutDuringWork(victims ...*Agent) {
+	ctx, cancel := context.WithTimeout(w.T.Context(), 5*time.Minute*Slowness)
 	var puts sync.WaitGroup
 	defer puts.Wait()
 	defer cancel()
@@ -112,51 +105,51 @@ func (w *workshop) cutDuringWork(victims ...*agent) {
 		puts.Wait() // the victim falls behind a snapshot
 	}
 	for _, a := range victims {
-		shellIn(w.t, a.dir, "rm hold")
-		a.start()
+		ShellIn(w.T, a.Dir, "rm hold")
+		a.Start()
 		w.startWorkers(a)
 	}
 	puts.Wait()
 	for _, a := range victims {
-		a.awaitCLI("queue", "list")
+		a.AwaitCLI("queue", "list")
 	}
 }
 
 // occupy puts single jobs until each victim has one that it does not finish.
-func (w *workshop) occupy(ctx context.Context, victims []*agent) {
+func (w *workshop) occupy(ctx context.Context, victims []*Agent) {
 	for _, a := range victims {
-		shellIn(w.t, a.dir, "touch hold")
+		ShellIn(w.T, a.Dir, "touch hold")
 	}
-	lab.Eventually(w.t, "each victim holds a job", time.Minute, func() (err error) {
+	lab.Eventually(w.T, "each victim holds a job", time.Minute, func() (err error) {
 		w.put(ctx, w.jobs)
 		w.jobs++
 		for _, a := range victims {
-			err = errors.Join(err, lacking(w.workers[a].Log(), "holding"))
+			err = errors.Join(err, Lacking(w.workers[a].Log(), "holding"))
 		}
 		return err
 	})
 }
 
-func (w *workshop) cutPower(victims []*agent) {
+func (w *workshop) cutPower(victims []*Agent) {
 	for _, a := range victims {
-		a.proc.Pause()
+		a.Proc.Pause()
 	}
 	for _, a := range victims {
 		w.killWorkers(a)
-		w.journal.add(stepCut, jobStep{Device: a.name()})
+		w.journal.add(stepCut, jobStep{Device: a.Name()})
 	}
 	for _, a := range victims {
 		w.cards[a].Fail()
-		a.proc.Kill()
+		a.Proc.Kill()
 	}
 	for _, a := range victims {
 		w.cards[a].CutPower()
 	}
 }
 
-func (w *workshop) killWorkers(a *agent) {
+func (w *workshop) killWorkers(a *Agent) {
 	if !w.workers[a].Running() {
-		w.t.Fatalf("the workers of %s ended by themselves", a)
+		w.T.Fatalf("the workers of %s ended by themselves", a)
 	}
 	w.workers[a].Kill()
 }
@@ -196,13 +189,13 @@ func (w *workshop) put(ctx context.Context, n int) {
 		return agent.WithKey(key).PutJob(ctx, testQueue, []byte(value), client.JobOptions{Attempts: 100})
 	}
 	for device := n; ctx.Err() == nil; device++ {
-		id, err := try(w.agents[device%len(w.agents)].client)
+		id, err := try(w.Agents[device%len(w.Agents)].Client)
 		if err == nil {
 			w.journal.add(stepPut, jobStep{ID: fmt.Sprint(id), Value: value})
 			return
 		}
-		if !pause(ctx, 20*time.Millisecond) {
-			w.t.Errorf("put %s: %v", value, err)
+		if !Pause(ctx, 20*time.Millisecond) {
+			w.T.Errorf("put %s: %v", value, err)
 		}
 	}
 }

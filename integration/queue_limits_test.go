@@ -32,57 +32,57 @@ func takeAll(t *testing.T, limit int, code string, take func(name string) error)
 
 func TestQueueLimitsAreFindings(t *testing.T) {
 	t.Parallel()
-	a := loneAgent(t)
+	a := LoneAgent(t)
 	takeAll(t, lock.MaxSessionsAt(lock.KnownLevel()), api.CodeTooMany, func(name string) error {
-		_, err := a.client.AcquireLock(t.Context(), "~"+name, client.AcquireOptions{TTL: 15 * time.Minute})
+		_, err := a.Client.AcquireLock(t.Context(), "~"+name, client.AcquireOptions{TTL: 15 * time.Minute})
 		return err
 	})
-	a.awaitFinding("program_refused", "576 workers")
-	a.run("present", "here", "yes")
-	a.awaitCLI("get", "here")
-	if found := fmt.Sprint(a.mustStatus().Findings); strings.Contains(found, "program_refused") {
+	a.AwaitFinding("program_refused", "576 workers")
+	a.Run("present", "here", "yes")
+	a.AwaitCLI("get", "here")
+	if found := fmt.Sprint(a.MustStatus().Findings); strings.Contains(found, "program_refused") {
 		t.Errorf("the finding stays: %s", found)
 	}
 
 	takeAll(t, queue.MaxQueues+queue.MaxQueues/16, api.CodeQueueFull, func(name string) error {
-		_, err := a.client.PutJob(t.Context(), name, nil, client.JobOptions{})
+		_, err := a.Client.PutJob(t.Context(), name, nil, client.JobOptions{})
 		return err
 	})
-	a.awaitFinding("program_refused", "256 queues")
-	a.must("queue", "put", testQueue, "bed 1")
+	a.AwaitFinding("program_refused", "256 queues")
+	a.Must("queue", "put", testQueue, "bed 1")
 }
 
 func TestSessionsEndWithTheirGrant(t *testing.T) {
 	t.Parallel()
-	a := newLoneAgent(t)
-	a.startAlone()
-	a.must("init")
+	a := NewLoneAgent(t)
+	a.StartAlone()
+	a.Must("init")
 	for _, name := range []string{"removed", "deleted", "kept"} {
-		limited := a.grant(name, "--write "+name)
-		session, err := limited.client.AcquireLock(t.Context(), "~s", client.AcquireOptions{TTL: 15 * time.Minute})
+		limited := grant(a, name, "--write "+name)
+		session, err := limited.Client.AcquireLock(t.Context(), "~s", client.AcquireOptions{TTL: 15 * time.Minute})
 		if err != nil {
 			t.Fatal(err)
 		}
-		limited.must("put", "--lock", session.Name, "--token", fmt.Sprint(session.Token), "--ephemeral", name, "here")
-		limited.must("put", name+"/data", "stays")
+		limited.Must("put", "--lock", session.Name, "--token", fmt.Sprint(session.Token), "--ephemeral", name, "here")
+		limited.Must("put", name+"/data", "stays")
 	}
 	awaitGone := func(key string) {
-		lab.Eventually(t, "the end of the session", time.Minute*slowness, func() error {
-			if _, err := a.client.Get(t.Context(), key, client.GetOptions{}); client.Code(err) != api.CodeNotFound {
+		lab.Eventually(t, "the end of the session", time.Minute*Slowness, func() error {
+			if _, err := a.Client.Get(t.Context(), key, client.GetOptions{}); client.Code(err) != api.CodeNotFound {
 				return fmt.Errorf("the key %s is not gone: %v", key, err)
 			}
 			return nil
 		})
-		a.must("get", key+"/data")
-		a.must("get", "kept")
+		a.Must("get", key+"/data")
+		a.Must("get", "kept")
 	}
-	a.must("access", "remove", "removed")
+	a.Must("access", "remove", "removed")
 	awaitGone("removed")
 
-	a.proc.Kill()
-	if err := os.Remove(a.path("access/deleted.toml")); err != nil {
+	a.Proc.Kill()
+	if err := os.Remove(a.Path("access/deleted.toml")); err != nil {
 		t.Fatal(err)
 	}
-	a.startAlone()
+	a.StartAlone()
 	awaitGone("deleted")
 }

@@ -9,16 +9,6 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-func (a *agent) putOpenAndClose(flags ...string) {
-	a.t.Helper()
-	for _, value := range []string{"open", "close"} {
-		a.must(append(append([]string{"queue", "put"}, flags...), testQueue, value)...)
-	}
-}
-
-// sayJob is a worker's script that prints the value of a job.
-const sayJob = `echo "$(cat)"`
-
 func TestQueueKeepsOrderThroughRestartOfWorker(t *testing.T) {
 	t.Parallel()
 	const script = `
@@ -26,27 +16,27 @@ for job in er.queue('water', ttl=5):
     with job:
         print(job.value)
         if (job.value, job.attempts) == ('open', 1): signal.pause()`
-	a := loneAgent(t)
-	a.putOpenAndClose()
-	first := a.startPython(script)
+	a := LoneAgent(t)
+	putOpenAndClose(a)
+	first := startPython(a, script)
 	awaitOutput(t, first, "open")
 	if err := syscall.Kill(first.PID(), syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	awaitOutput(t, a.startPython(script), "open\nclose\n")
+	awaitOutput(t, startPython(a, script), "open\nclose\n")
 }
 
 func TestQueueKeepsOrderThroughCrashOfDevice(t *testing.T) {
 	t.Parallel()
-	c := releasedCluster(t, "")
-	a := c.others(c.awaitLeader(c.agents))[0]
-	a.putOpenAndClose()
-	first := a.work(keepJob, "--ttl", "5s")
+	c := ReleasedCluster(t, "")
+	a := c.Others(c.AwaitLeader(c.Agents))[0]
+	putOpenAndClose(a)
+	first := work(a, keepJob, "--ttl", "5s")
 	awaitOutput(t, first, "working")
-	a.proc.Kill()
+	a.Proc.Kill()
 	first.Kill()
-	a.start()
-	awaitOutput(t, a.work(sayJob), "open\nclose\n")
+	a.Start()
+	awaitOutput(t, work(a, sayJob), "open\nclose\n")
 }
 
 func TestQueueKeepsOrderWhileAWorkerStops(t *testing.T) {
@@ -68,42 +58,42 @@ async def main():
             try: await asyncio.Event().wait()
             finally: await asyncio.sleep(3)
 asyncio.run(main())`
-	a := loneAgent(t)
+	a := LoneAgent(t)
 	for _, start := range []func() *lab.Process{
-		func() *lab.Process { return a.work(keepJob, "--finish", "3s") },
-		func() *lab.Process { return a.startPython(script) },
-		func() *lab.Process { return a.startPython(cancelled) },
+		func() *lab.Process { return work(a, keepJob, "--finish", "3s") },
+		func() *lab.Process { return startPython(a, script) },
+		func() *lab.Process { return startPython(a, cancelled) },
 	} {
-		a.putOpenAndClose()
+		putOpenAndClose(a)
 		first := start()
 		awaitOutput(t, first, "working")
 		if err := syscall.Kill(first.PID(), syscall.SIGTERM); err != nil {
 			t.Fatal(err)
 		}
-		a.proc.Kill() // it forgets what it knew of the worker
-		a.start()
-		next := a.work(sayJob)
+		a.Proc.Kill() // it forgets what it knew of the worker
+		a.Start()
+		next := work(a, sayJob)
 		awaitOutput(t, next, "open\nclose\n")
-		a.awaitQueue(api.Queue{})
+		awaitQueue(a, api.Queue{})
 		next.Terminate(time.Minute)
 	}
 }
 
 func TestQueueKeepsOrderThroughFailure(t *testing.T) {
 	t.Parallel()
-	a := loneAgent(t)
-	a.putOpenAndClose("--ordered")
-	awaitOutput(t, a.work(`job=$(cat); test "$job $EDGERAFT_ATTEMPT" != "open 1" && echo $job`), "open\nclose\n")
+	a := LoneAgent(t)
+	putOpenAndClose(a, "--ordered")
+	awaitOutput(t, work(a, `job=$(cat); test "$job $EDGERAFT_ATTEMPT" != "open 1" && echo $job`), "open\nclose\n")
 }
 
 // The TTL is so long that no renewal can be the sign of life.
 func TestQueueWorkersPassALivingWorker(t *testing.T) {
 	t.Parallel()
-	a := loneAgent(t)
-	a.putOpenAndClose()
-	a.putFragile("third")
-	awaitOutput(t, a.work(keepJob, "--ttl", "15m"), "working")
-	awaitOutput(t, a.startPython("with next(iter(er.queue('water', ttl=900))): print('working'); signal.pause()"), "working")
-	awaitOutput(t, a.work(sayJob), "third")
-	a.awaitQueue(api.Queue{Running: 2})
+	a := LoneAgent(t)
+	putOpenAndClose(a)
+	putFragile(a, "third")
+	awaitOutput(t, work(a, keepJob, "--ttl", "15m"), "working")
+	awaitOutput(t, startPython(a, "with next(iter(er.queue('water', ttl=900))): print('working'); signal.pause()"), "working")
+	awaitOutput(t, work(a, sayJob), "third")
+	awaitQueue(a, api.Queue{Running: 2})
 }

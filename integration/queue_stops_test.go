@@ -14,12 +14,12 @@ import (
 
 func TestQueueKeepsJobOfCancelledFunction(t *testing.T) {
 	t.Parallel()
-	a := loneAgent(t)
-	a.putFragile("bed 1")
+	a := LoneAgent(t)
+	putFragile(a, "bed 1")
 	workOnce := func(last func(held.Job)) {
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
-		err := held.Work(ctx, a.client, testQueue, held.Options{}, func(_ context.Context, job held.Job) error {
+		err := held.Work(ctx, a.Client, testQueue, held.Options{}, func(_ context.Context, job held.Job) error {
 			stop()
 			last(job)
 			return nil
@@ -29,43 +29,43 @@ func TestQueueKeepsJobOfCancelledFunction(t *testing.T) {
 		}
 	}
 	workOnce(func(held.Job) {})
-	a.answersWith("queue list water waiting", "bed 1")
+	answersWith(a, "queue list water waiting", "bed 1")
 	workOnce(held.Job.Complete)
-	a.awaitQueue(api.Queue{})
+	awaitQueue(a, api.Queue{})
 }
 
 // A prompt in the background of a terminal stops the whole group like this.
 func TestQueueEndsCommandThatIsStopped(t *testing.T) {
 	t.Parallel()
-	a := loneAgent(t)
-	a.putFragile("bed 1")
-	worker := a.work(`test "$(cut -d" " -f6 /proc/$$/stat)" = $PPID && echo own session; kill -STOP 0`, "--max-time", "3s")
+	a := LoneAgent(t)
+	putFragile(a, "bed 1")
+	worker := work(a, `test "$(cut -d" " -f6 /proc/$$/stat)" = $PPID && echo own session; kill -STOP 0`, "--max-time", "3s")
 	awaitOutput(t, worker, "own session")
-	a.awaitQueue(api.Queue{Failed: 1})
+	awaitQueue(a, api.Queue{Failed: 1})
 }
 
 func TestQueueWaitsForWorkInTheBackground(t *testing.T) {
 	t.Parallel()
-	a := loneAgent(t)
+	a := LoneAgent(t)
 	// The first process ends after the command, and the second one is a daemon.
 	const late = `(while kill -0 $$ 2>/dev/null; do :; done; echo late work) & setsid sleep 600 &`
-	worker := a.work(`if test "$(cat)" = endless; then sleep 600 & else ` + late + ` fi`)
-	a.putFragile("bed 1")
+	worker := work(a, `if test "$(cat)" = endless; then sleep 600 & else `+late+` fi`)
+	putFragile(a, "bed 1")
 	awaitOutput(t, worker, "late work")
-	a.awaitQueue(api.Queue{})
+	awaitQueue(a, api.Queue{})
 
-	a.putFragile("endless")
-	a.awaitQueue(api.Queue{Failed: 1})
-	a.answersWith("queue list water failed", "left processes behind")
+	putFragile(a, "endless")
+	awaitQueue(a, api.Queue{Failed: 1})
+	answersWith(a, "queue list water failed", "left processes behind")
 }
 
 func TestQueueJobUsesTheCommandLine(t *testing.T) {
 	t.Parallel()
-	a := loneAgent(t)
-	a.putFragile("bed 1")
-	a.work(strings.Join(program, " ") + ` put --lock "$EDGERAFT_LOCK" --token "$EDGERAFT_TOKEN" watered -`)
-	a.awaitQueue(api.Queue{})
-	a.answersWith("get watered", "bed 1")
+	a := LoneAgent(t)
+	putFragile(a, "bed 1")
+	work(a, strings.Join(Program, " ")+` put --lock "$EDGERAFT_LOCK" --token "$EDGERAFT_TOKEN" watered -`)
+	awaitQueue(a, api.Queue{})
+	answersWith(a, "get watered", "bed 1")
 }
 
 func TestQueueTellsWorkerOfDroppedJob(t *testing.T) {
@@ -77,71 +77,71 @@ func TestQueueTellsWorkerOfDroppedJob(t *testing.T) {
 			while (!job.isLost()) await new Promise((resolve) => setTimeout(resolve, 10));
 			console.log('told');
 		}, new AbortController().signal);`
-	a := loneAgent(t)
+	a := LoneAgent(t)
 	workers := []*lab.Process{
-		a.work(`trap "echo told; exit" TERM; echo working; sleep 600 & wait`),
-		a.startPython("for job in er.queue('water'):\n    with job: print('working'); job.lost.wait(); print('told')"),
-		lab.Start(t, lab.Command{Name: "node", Args: []string{"node", "--input-type=module", "-e", script}, Env: a.env}),
+		work(a, `trap "echo told; exit" TERM; echo working; sleep 600 & wait`),
+		startPython(a, "for job in er.queue('water'):\n    with job: print('working'); job.lost.wait(); print('told')"),
+		lab.Start(t, lab.Command{Name: "node", Args: []string{"node", "--input-type=module", "-e", script}, Env: a.Env}),
 	}
 	for range workers {
-		a.putFragile("dropped")
+		putFragile(a, "dropped")
 	}
 	for _, worker := range workers {
 		awaitOutput(t, worker, "working")
 	}
-	a.must("queue", "drop", testQueue, "running")
+	a.Must("queue", "drop", testQueue, "running")
 	for _, worker := range workers {
 		awaitOutput(t, worker, "told")
-		a.putFragile("next")
+		putFragile(a, "next")
 	}
-	a.awaitQueue(api.Queue{Running: len(workers)})
+	awaitQueue(a, api.Queue{Running: len(workers)})
 }
 
 func TestQueueWorkerFinishesItsJob(t *testing.T) {
 	t.Parallel()
-	a := loneAgent(t)
-	a.putOpenAndClose("--attempts", "1")
-	worker := a.work("echo working; until test -e "+a.path("opened")+"; do sleep 0.05; done", "--finish", "10m")
+	a := LoneAgent(t)
+	putOpenAndClose(a, "--attempts", "1")
+	worker := work(a, "echo working; until test -e "+a.Path("opened")+"; do sleep 0.05; done", "--finish", "10m")
 	awaitOutput(t, worker, "working")
 	if err := syscall.Kill(worker.PID(), syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	awaitOutput(t, worker, "to finish")
-	writeProgram(t, a.path("opened"), "")
+	WriteProgram(t, a.Path("opened"), "")
 	if err := worker.Wait(time.Minute); err != nil {
 		t.Fatal(err)
 	}
-	a.awaitQueue(api.Queue{Waiting: 1})
+	awaitQueue(a, api.Queue{Waiting: 1})
 
-	tooSlow := a.work(keepJob, "--finish", "100ms")
+	tooSlow := work(a, keepJob, "--finish", "100ms")
 	awaitOutput(t, tooSlow, "working")
 	tooSlow.Terminate(time.Minute)
-	a.answersWith("queue list water waiting", "close")
+	answersWith(a, "queue list water waiting", "close")
 }
 
 func TestQueueKeepsOverdueJobWithItsFunction(t *testing.T) {
 	t.Parallel()
-	a := loneAgent(t)
-	a.putFragile("bed 1")
+	a := LoneAgent(t)
+	putFragile(a, "bed 1")
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	err := held.Work(ctx, a.client, testQueue, held.Options{MaxTime: time.Millisecond}, func(work context.Context, _ held.Job) error {
+	err := held.Work(ctx, a.Client, testQueue, held.Options{MaxTime: time.Millisecond}, func(work context.Context, _ held.Job) error {
 		<-work.Done()
-		a.answersWith("queue list water running", "bed 1")
+		answersWith(a, "queue list water running", "bed 1")
 		stop()
 		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.answersWith("queue list water failed", "time limit of 1ms")
+	answersWith(a, "queue list water failed", "time limit of 1ms")
 }
 
 func TestQueueEndsPythonWorkerThatHangs(t *testing.T) {
 	t.Parallel()
-	a := loneAgent(t)
-	a.putFragile("bed 1")
-	worker := a.startPython("for job in er.queue('water', ttl=5, max_time=0.1, kill_after=0.1):\n    with job: signal.pause()")
+	a := LoneAgent(t)
+	putFragile(a, "bed 1")
+	worker := startPython(a, "for job in er.queue('water', ttl=5, max_time=0.1, kill_after=0.1):\n    with job: signal.pause()")
 	awaitOutput(t, worker, "so this program ends")
-	a.awaitQueue(api.Queue{Failed: 1})
+	awaitQueue(a, api.Queue{Failed: 1})
 }

@@ -2,7 +2,6 @@ package integration
 
 import (
 	"encoding/json"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -10,127 +9,85 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
-
-// formOf founds a cluster on the first agent, joins the others, and waits until all are voters.
-func formOf(t *testing.T, agents ...*agent) (key string) {
-	t.Helper()
-	agents[0].start()
-	setup := clustertest.Init(t, agents[0])
-	for _, a := range agents[1:] {
-		clustertest.Join(t, a, setup.Key)
-		a.start()
-	}
-	awaitVoters(t, agents...)
-	return setup.Key
-}
-
-// awaitVoters waits until exactly these agents are the voters of a cluster with a leader.
-func awaitVoters(t *testing.T, agents ...*agent) {
-	t.Helper()
-	clustertest.AwaitMembers(t, 60*time.Second*slowness, agents, clustertest.Want{Voters: len(agents), Members: len(agents)})
-}
-
-func awaitNoLeader(t *testing.T, agents ...*agent) {
-	t.Helper()
-	for _, a := range agents {
-		lab.Eventually(t, a.name()+" has no leader", 30*time.Second*slowness, func() error {
-			st, err := a.status()
-			if err == nil && st.Cluster.Leader != "" {
-				err = fmt.Errorf("it follows %s", st.Cluster.Leader)
-			}
-			return err
-		})
-	}
-}
-
-func clusterIDOf(t *testing.T, a *agent) string {
-	t.Helper()
-	st, err := a.status()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return st.Cluster.ID
-}
 
 // Two of three devices are lost. The third is recovered and continues. The lost devices return,
 // cannot commit in the old cluster, report the reason, and join again with one command.
 func TestRecoverFromALostMajority(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	one, two, three := newAgent(t, net, 1), newAgent(t, net, 2), newAgent(t, net, 3)
-	formOf(t, one, two, three)
-	one.must("put", "kept", "v")
-	three.must("get", "kept") // device 3 then has the key
-	if _, err := one.client.AcquireLock(t.Context(), "boiler", client.AcquireOptions{TTL: 5 * time.Second}); err != nil {
+	one, two, three := NewAgent(t, net, 1), NewAgent(t, net, 2), NewAgent(t, net, 3)
+	FormOf(t, one, two, three)
+	one.Must("put", "kept", "v")
+	three.Must("get", "kept") // device 3 then has the key
+	if _, err := one.Client.AcquireLock(t.Context(), "boiler", client.AcquireOptions{TTL: 5 * time.Second}); err != nil {
 		t.Fatal(err)
 	}
-	old := clusterIDOf(t, three)
-	if _, err := three.cli("", "recover", "--yes", "--cluster-id", old); exitCodeOf(err) != 1 || !strings.Contains(err.Error(), "has a leader") {
+	old := ClusterIDOf(t, three)
+	if _, err := three.CLI("", "recover", "--yes", "--cluster-id", old); ExitCodeOf(err) != 1 || !strings.Contains(err.Error(), "has a leader") {
 		t.Errorf("recovered while all is well: %v", err)
 	}
-	one.proc.Kill()
-	two.proc.Kill()
-	awaitNoLeader(t, three)
-	lab.Eventually(t, "the dead count as not heard", 60*time.Second*slowness, func() error {
-		if _, err := three.cli("", "recover"); exitCodeOf(err) != 2 { // without a terminal for the question
+	one.Proc.Kill()
+	two.Proc.Kill()
+	AwaitNoLeader(t, three)
+	lab.Eventually(t, "the dead count as not heard", 60*time.Second*Slowness, func() error {
+		if _, err := three.CLI("", "recover"); ExitCodeOf(err) != 2 { // without a terminal for the question
 			return err
 		}
 		return nil
 	})
-	lab.Eventually(t, "the recovery, once it has listened", 60*time.Second*slowness, func() error {
-		_, err := three.cli("", "recover", "--yes", "--cluster-id", old)
+	lab.Eventually(t, "the recovery, once it has listened", 60*time.Second*Slowness, func() error {
+		_, err := three.CLI("", "recover", "--yes", "--cluster-id", old)
 		return err
 	})
-	awaitVoters(t, three)
-	if got := three.must("get", "kept"); got != "v" {
+	AwaitVoters(t, three)
+	if got := three.Must("get", "kept"); got != "v" {
 		t.Errorf("kept is %q", got)
 	}
-	three.must("put", "after", "recovery")
-	three.must("lock", "boiler", "--", "true") // the owner of the lock is lost
-	fresh := clusterIDOf(t, three)
-	if out, err := three.cli("", "recover", "--yes", "--cluster-id", old); fresh == old || err != nil || !strings.Contains(out, "already recovered") || clusterIDOf(t, three) != fresh {
+	three.Must("put", "after", "recovery")
+	three.Must("lock", "boiler", "--", "true") // the owner of the lock is lost
+	fresh := ClusterIDOf(t, three)
+	if out, err := three.CLI("", "recover", "--yes", "--cluster-id", old); fresh == old || err != nil || !strings.Contains(out, "already recovered") || ClusterIDOf(t, three) != fresh {
 		t.Errorf("a second time: %s, %v; the cluster is %s, was %s", out, err, fresh, old)
 	}
 
 	// A lost device returns.
-	one.start()
-	if w := one.awaitFinding("recovered_without"); !strings.Contains(w.Next, "join --as-new") {
+	one.Start()
+	if w := one.AwaitFinding("recovered_without"); !strings.Contains(w.Next, "join --as-new") {
 		t.Errorf("%+v", w)
 	}
-	three.awaitFinding("former_cluster")
+	three.AwaitFinding("former_cluster")
 	whyFault{fault: "recovered without it", asked: one, code: "recovered_without", says: []string{"was recovered without device-"},
 		next: "edgeraft join --as-new"}.await(t)
-	one.awaitLog("recovered without device-")
-	three.awaitLog("A device of the former cluster is back")
-	if _, err := one.cli("", "put", "--timeout", "5s", "x", "y"); exitCodeOf(err) == 0 {
+	one.AwaitLog("recovered without device-")
+	three.AwaitLog("A device of the former cluster is back")
+	if _, err := one.CLI("", "put", "--timeout", "5s", "x", "y"); ExitCodeOf(err) == 0 {
 		t.Error("a lost member alone committed something")
 	}
 	// The old cluster cannot be recovered a second time.
-	if _, err := one.cli("", "recover", "--yes", "--cluster-id", old); exitCodeOf(err) != 1 || !strings.Contains(err.Error(), "already recovered") || clusterIDOf(t, one) != old {
+	if _, err := one.CLI("", "recover", "--yes", "--cluster-id", old); ExitCodeOf(err) != 1 || !strings.Contains(err.Error(), "already recovered") || ClusterIDOf(t, one) != old {
 		t.Errorf("a second survivor was recovered: %v", err)
 	}
 	// The two lost devices are a majority of the old cluster. But they know that the cluster was
 	// recovered without them, and commit nothing.
-	two.start()
-	two.awaitFinding("recovered_without")
-	for _, a := range []*agent{one, two} {
-		if out, err := a.cli("", "put", "--timeout", "5s", "old", "v"); exitCodeOf(err) == 0 {
-			t.Errorf("the old majority works on %s: %s", a.name(), out)
+	two.Start()
+	two.AwaitFinding("recovered_without")
+	for _, a := range []*Agent{one, two} {
+		if out, err := a.CLI("", "put", "--timeout", "5s", "old", "v"); ExitCodeOf(err) == 0 {
+			t.Errorf("the old majority works on %s: %s", a.Name(), out)
 		}
 	}
-	if s, err := two.status(); err != nil || s.Cluster.Leader != "" {
+	if s, err := two.Status(); err != nil || s.Cluster.Leader != "" {
 		t.Errorf("%s leads the old cluster, %v", s.Cluster.Leader, err)
 	}
-	one.must("join", "--as-new", "--yes")
-	two.proc.Terminate(30 * time.Second * slowness)
-	two.must("join", "--as-new", "--yes") // while the agent is stopped
-	two.start()
-	awaitVoters(t, one, two, three)
-	for _, a := range []*agent{one, two} {
-		if got := a.must("get", "after"); got != "recovery" || clusterIDOf(t, a) != fresh {
-			t.Errorf("%s: after is %q", a.name(), got)
+	one.Must("join", "--as-new", "--yes")
+	two.Proc.Terminate(30 * time.Second * Slowness)
+	two.Must("join", "--as-new", "--yes") // while the agent is stopped
+	two.Start()
+	AwaitVoters(t, one, two, three)
+	for _, a := range []*Agent{one, two} {
+		if got := a.Must("get", "after"); got != "recovery" || ClusterIDOf(t, a) != fresh {
+			t.Errorf("%s: after is %q", a.Name(), got)
 		}
 	}
 }
@@ -140,24 +97,24 @@ func TestRecoverFromALostMajority(t *testing.T) {
 func TestRecoverTheMostAdvanced(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 6)
-	var agents []*agent
+	var agents []*Agent
 	for i := range 6 {
-		agents = append(agents, newAgent(t, net, i+1))
+		agents = append(agents, NewAgent(t, net, i+1))
 	}
-	key := formOf(t, agents[:5]...)
+	key := FormOf(t, agents[:5]...)
 	behind, ahead := agents[3], agents[4]
-	behind.proc.Kill()
-	agents[0].must("put", "late", "v")
-	ahead.must("get", "late")
+	behind.Proc.Kill()
+	agents[0].Must("put", "late", "v")
+	ahead.Must("get", "late")
 	for _, a := range agents[:3] {
-		a.proc.Kill()
+		a.Proc.Kill()
 	}
-	behind.start()
-	awaitNoLeader(t, behind, ahead)
-	old := clusterIDOf(t, ahead)
-	lab.Eventually(t, "the one behind is refused", 60*time.Second*slowness, func() error {
-		_, err := behind.cli("", "recover", "--yes", "--cluster-id", old)
-		if exitCodeOf(err) != 1 {
+	behind.Start()
+	AwaitNoLeader(t, behind, ahead)
+	old := ClusterIDOf(t, ahead)
+	lab.Eventually(t, "the one behind is refused", 60*time.Second*Slowness, func() error {
+		_, err := behind.CLI("", "recover", "--yes", "--cluster-id", old)
+		if ExitCodeOf(err) != 1 {
 			t.Fatalf("the one behind was recovered: %v", err)
 		}
 		if !strings.Contains(err.Error(), "device-5") {
@@ -166,25 +123,25 @@ func TestRecoverTheMostAdvanced(t *testing.T) {
 		return nil
 	})
 	var shown api.Status
-	if err := json.Unmarshal([]byte(ahead.must("recover", "--show", "--json")), &shown); err != nil || len(shown.Members) != 5 {
+	if err := json.Unmarshal([]byte(ahead.Must("recover", "--show", "--json")), &shown); err != nil || len(shown.Members) != 5 {
 		t.Errorf("%+v, %v", shown, err)
 	}
-	lab.Eventually(t, "the recovery, once the dead count as not heard", 60*time.Second*slowness, func() error {
-		_, err := ahead.cli("", "recover", "--yes", "--cluster-id", old)
+	lab.Eventually(t, "the recovery, once the dead count as not heard", 60*time.Second*Slowness, func() error {
+		_, err := ahead.CLI("", "recover", "--yes", "--cluster-id", old)
 		return err
 	})
-	awaitVoters(t, ahead)
-	if got := ahead.must("get", "late"); got != "v" {
+	AwaitVoters(t, ahead)
+	if got := ahead.Must("get", "late"); got != "v" {
 		t.Errorf("late is %q", got)
 	}
-	behind.awaitFinding("recovered_without")
-	behind.must("join", "--as-new", "--yes")
-	if _, err := agents[5].cli(key+"\n", "join"); err != nil { // a new device
+	behind.AwaitFinding("recovered_without")
+	behind.Must("join", "--as-new", "--yes")
+	if _, err := agents[5].CLI(key+"\n", "join"); err != nil { // a new device
 		t.Fatal(err)
 	}
-	agents[5].start()
-	awaitVoters(t, ahead, behind, agents[5])
-	if got := behind.must("get", "late"); got != "v" {
+	agents[5].Start()
+	AwaitVoters(t, ahead, behind, agents[5])
+	if got := behind.Must("get", "late"); got != "v" {
 		t.Errorf("late is %q", got)
 	}
 }

@@ -3,7 +3,6 @@ package integration
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -79,35 +78,35 @@ var withoutRefusal = []string{
 
 func TestARefusedCommandChangesNothing(t *testing.T) {
 	t.Parallel()
-	a := newAgent(t, lab.New(t, 1), 1, "EDGERAFT_METRICS_LISTEN=127.0.0.1:9100") // a port that is taken
-	a.start()
-	a.must("init")
-	a.must("put", "door", "closed", "--idempotency-key", "used")
-	a.must("queue", "put", "jobs", "water")
-	writeFile(t, a.path("other.key"), []byte(a.must("keygen")))
-	writeFile(t, a.path("text"), []byte("some text\n"))
+	a := NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_METRICS_LISTEN=127.0.0.1:9100") // a port that is taken
+	a.Start()
+	a.Must("init")
+	a.Must("put", "door", "closed", "--idempotency-key", "used")
+	a.Must("queue", "put", "jobs", "water")
+	writeFile(t, a.Path("other.key"), []byte(a.Must("keygen")))
+	writeFile(t, a.Path("text"), []byte("some text\n"))
 	lab.Eventually(t, "the member has stored its invitation", time.Minute, func() error {
-		_, err := os.Stat(a.path("data/trust"))
+		_, err := os.Stat(a.Path("data/trust"))
 		return err
 	})
-	status, err := a.status()
+	status, err := a.Status()
 	if err != nil {
 		t.Fatal(err)
 	}
-	places := strings.NewReplacer("DIR", a.dir, "SELF", status.Node.ID)
-	before := a.wholeState()
+	places := strings.NewReplacer("DIR", a.Dir, "SELF", status.Node.ID)
+	before := wholeState(a)
 	for _, command := range allCommands(t) {
 		if len(refusals[command]) == 0 && !slices.Contains(withoutRefusal, command) {
 			t.Errorf("add the command %q to refusals", command)
 		}
 		for _, args := range refusals[command] {
 			line := command + " " + places.Replace(args)
-			_, err := a.cli("", strings.Fields(line)...)
+			_, err := a.CLI("", strings.Fields(line)...)
 			t.Log(err)
 			if err == nil {
 				t.Errorf("%s was not refused", line)
 			}
-			if after := a.wholeState(); after != before {
+			if after := wholeState(a); after != before {
 				t.Errorf("%s changed\n%s\nto\n%s", line, before, after)
 				before = after
 			}
@@ -130,25 +129,15 @@ func allCommands(t *testing.T) (names []string) {
 	return names
 }
 
-// setupFiles returns the files of a device that only commands change.
-func (a *agent) setupFiles() (text string) {
-	paths, _ := filepath.Glob(a.path("*"))
-	for _, path := range append(paths, a.path("data/trust"), a.path("data/joining"), a.path("data/renamed")) {
-		content, _ := os.ReadFile(path) // of a folder or a socket, only the name counts
-		text += fmt.Sprintf("%s: %q\n", path, content)
-	}
-	return text
-}
-
 // wholeState describes the files, members, keys, locks, queues and services.
-func (a *agent) wholeState() string {
-	s, err := a.status()
+func wholeState(a *Agent) string {
+	s, err := a.Status()
 	if err != nil {
-		a.t.Fatal(err)
+		a.T.Fatal(err)
 	}
 	text := fmt.Sprintln(s.Cluster.ID, s.Node.ID, s.Node.Term, s.State.Keys, s.Locks, s.Services, s.Objects)
 	for _, m := range s.Members {
 		text += fmt.Sprintln(m.ID, m.Name, m.Role)
 	}
-	return text + a.setupFiles() + a.must("list") + a.must("list", "edgeraft/")
+	return text + setupFiles(a) + a.Must("list") + a.Must("list", "edgeraft/")
 }

@@ -20,11 +20,11 @@ import (
 )
 
 // twins writes two keys in one transaction, repeatedly and on alternating devices.
-func twins(ctx context.Context, agents []*agent) {
+func twins(ctx context.Context, agents []*Agent) {
 	for n := 0; ctx.Err() == nil; n++ {
 		value := fmt.Sprint(n)
-		one, cancel := context.WithTimeout(ctx, 2*time.Second*slowness)
-		_, _ = agents[n%len(agents)].client.Txn(one, api.Txn{Then: []api.Operation{
+		one, cancel := context.WithTimeout(ctx, 2*time.Second*Slowness)
+		_, _ = agents[n%len(agents)].Client.Txn(one, api.Txn{Then: []api.Operation{
 			{Op: "put", Key: "left", Bytes: api.BytesOf([]byte(value))}, {Op: "put", Key: "right", Bytes: api.BytesOf([]byte(value))},
 		}})
 		cancel()
@@ -55,22 +55,22 @@ func stateIn(file string) (*kv.Store, uint64, error) {
 func TestBackupWhileTheLeaderDies(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := &cluster{t: t, net: net, agents: []*agent{newAgent(t, net, 1), newAgent(t, net, 2), newAgent(t, net, 3)}}
-	c.form()
-	fillState(t, c.agents[0], 30)
+	c := &Cluster{T: t, Net: net, Agents: []*Agent{NewAgent(t, net, 1), NewAgent(t, net, 2), NewAgent(t, net, 3)}}
+	c.Form()
+	fillState(t, c.Agents[0], 30)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var load sync.WaitGroup
-	load.Go(func() { twins(ctx, c.agents) })
+	load.Go(func() { twins(ctx, c.Agents) })
 	whole, broken, last := 0, 0, uint64(0)
 	for round := range 3 {
-		leader := c.awaitLeader(c.agents)
+		leader := c.AwaitLeader(c.Agents)
 		killed := make(chan struct{})
-		time.AfterFunc(time.Duration(20+40*round)*time.Millisecond, func() { leader.proc.Kill(); close(killed) })
+		time.AfterFunc(time.Duration(20+40*round)*time.Millisecond, func() { leader.Proc.Kill(); close(killed) })
 		for i := range 6 { // also on the leader, until it is killed
-			a := c.agents[i%3]
+			a := c.Agents[i%3]
 			file := filepath.Join(t.TempDir(), "state.backup")
-			_, err := a.cli("", "backup", "--timeout", "10s", file)
+			_, err := a.CLI("", "backup", "--timeout", "10s", file)
 			if err != nil {
 				broken++
 				if names, _ := filepath.Glob(filepath.Join(filepath.Dir(file), "*")); len(names) > 0 {
@@ -91,7 +91,7 @@ func TestBackupWhileTheLeaderDies(t *testing.T) {
 			last = index
 		}
 		<-killed
-		leader.start()
+		leader.Start()
 	}
 	stop()
 	load.Wait()
@@ -106,35 +106,35 @@ func TestBackupWhileTheLeaderDies(t *testing.T) {
 func TestARestoreIsKilled(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 4)
-	source := newAgent(t, net, 4)
-	source.start()
-	source.must("init")
+	source := NewAgent(t, net, 4)
+	source.Start()
+	source.Must("init")
 	const values = 100 // of 60 KB
 	fillState(t, source, values)
 	file := filepath.Join(t.TempDir(), "state.backup")
-	source.must("backup", file)
-	source.proc.Kill()
+	source.Must("backup", file)
+	source.Proc.Kill()
 	brokenOff := 0
 	for i := range 3 {
-		a := newAgent(t, net, i+1)
-		a.env = append(a.env, fmt.Sprint("EDGERAFT_CLUSTER=apart-", i))
-		a.start()
-		a.must("init")
+		a := NewAgent(t, net, i+1)
+		a.Env = append(a.Env, fmt.Sprint("EDGERAFT_CLUSTER=apart-", i))
+		a.Start()
+		a.Must("init")
 		ended := make(chan error, 1)
 		go func() {
-			_, err := a.cli("", "restore", file)
+			_, err := a.CLI("", "restore", file)
 			ended <- err
 		}()
-		lab.Eventually(t, "the restore is under way", 30*time.Second*slowness, func() error {
-			if st, err := a.status(); err != nil || st.Node.Last < uint64(20+30*i) {
+		lab.Eventually(t, "the restore is under way", 30*time.Second*Slowness, func() error {
+			if st, err := a.Status(); err != nil || st.Node.Last < uint64(20+30*i) {
 				return fmt.Errorf("at %d: %w", st.Node.Last, err)
 			}
 			return nil
 		})
-		a.proc.Kill()
+		a.Proc.Kill()
 		said := <-ended
-		a.start()
-		awaitVoters(t, a)
+		a.Start()
+		AwaitVoters(t, a)
 		state, err := stateOf(t, a)
 		if keys := strings.Count(state, "\n"); err != nil || keys != 0 && keys != values || said == nil && keys != values {
 			t.Errorf("killed while its log had about %d entries: %d keys of %d, %v; the command said %v", 20+30*i, keys, values, err, said)
@@ -142,10 +142,10 @@ func TestARestoreIsKilled(t *testing.T) {
 		if said != nil {
 			brokenOff++
 		}
-		if said != nil && exitCodeOf(said) != 3 {
+		if said != nil && ExitCodeOf(said) != 3 {
 			t.Errorf("the agent went away, and the command said %v", said)
 		}
-		a.proc.Kill()
+		a.Proc.Kill()
 	}
 	if brokenOff == 0 {
 		t.Error("no restore was broken off")
@@ -157,43 +157,43 @@ func TestARestoreIsKilled(t *testing.T) {
 func TestTwoSurvivorsRecoveredAtOnce(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	var agents []*agent
+	var agents []*Agent
 	for i := range 3 {
-		agents = append(agents, newAgent(t, net, i+1))
+		agents = append(agents, NewAgent(t, net, i+1))
 	}
-	formOf(t, agents...)
-	agents[0].must("put", "kept", "v")
-	old := clusterIDOf(t, agents[0])
+	FormOf(t, agents...)
+	agents[0].Must("put", "kept", "v")
+	old := ClusterIDOf(t, agents[0])
 	for _, a := range agents {
-		a.proc.Kill()
+		a.Proc.Kill()
 	}
 	for _, a := range agents[:2] {
-		a.start()
-		lab.Eventually(t, "the device is recovered", 60*time.Second*slowness, func() error {
-			_, err := a.cli("", "recover", "--yes", "--cluster-id", old) // refused while it listens for the others
+		a.Start()
+		lab.Eventually(t, "the device is recovered", 60*time.Second*Slowness, func() error {
+			_, err := a.CLI("", "recover", "--yes", "--cluster-id", old) // refused while it listens for the others
 			return err
 		})
-		a.proc.Terminate(30 * time.Second * slowness)
+		a.Proc.Terminate(30 * time.Second * Slowness)
 	}
 	for _, a := range agents[:2] {
-		a.start()
+		a.Start()
 	}
-	awaitVoters(t, agents[0])
-	awaitVoters(t, agents[1])
-	one, two := clusterIDOf(t, agents[0]), clusterIDOf(t, agents[1])
+	AwaitVoters(t, agents[0])
+	AwaitVoters(t, agents[1])
+	one, two := ClusterIDOf(t, agents[0]), ClusterIDOf(t, agents[1])
 	if one == two || one == old || two == old {
 		t.Fatalf("the clusters are %s and %s, and were %s", one, two, old)
 	}
-	agents[0].must("put", "whose", "one")
-	agents[1].must("put", "whose", "two")
+	agents[0].Must("put", "whose", "one")
+	agents[1].Must("put", "whose", "two")
 	for _, a := range agents[:2] {
-		if w := a.awaitFinding("second_cluster"); !strings.Contains(w.Text, "second cluster") {
-			t.Errorf("%s: %+v", a.name(), w)
+		if w := a.AwaitFinding("second_cluster"); !strings.Contains(w.Text, "second cluster") {
+			t.Errorf("%s: %+v", a.Name(), w)
 		}
 	}
-	agents[1].must("join", "--as-new", "--yes")
-	awaitVoters(t, agents[:2]...)
-	if got := agents[1].must("get", "whose"); got != "one" || clusterIDOf(t, agents[1]) != one {
+	agents[1].Must("join", "--as-new", "--yes")
+	AwaitVoters(t, agents[:2]...)
+	if got := agents[1].Must("get", "whose"); got != "one" || ClusterIDOf(t, agents[1]) != one {
 		t.Errorf("whose is %q", got)
 	}
 }

@@ -7,12 +7,12 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-// twice runs a command two times. Only the second run must find nothing to do.
-func (a *agent) twice(args ...string) {
-	a.t.Helper()
+// runTwice runs a command two times. Only the second run must find nothing to do.
+func runTwice(a *Agent, args ...string) {
+	a.T.Helper()
 	for _, unchanged := range []bool{false, true} {
-		if out := a.must(append(args, "--json")...); strings.Contains(out, `"unchanged":true`) != unchanged {
-			a.t.Errorf("%q printed %s; want unchanged to be %v", args, out, unchanged)
+		if out := a.Must(append(args, "--json")...); strings.Contains(out, `"unchanged":true`) != unchanged {
+			a.T.Errorf("%q printed %s; want unchanged to be %v", args, out, unchanged)
 		}
 	}
 }
@@ -20,51 +20,51 @@ func (a *agent) twice(args ...string) {
 func TestScriptRunsTwice(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 2)
-	one := newAgent(t, net, 1)
-	two := newAgent(t, net, 2)
-	one.fails([]string{"status", "--wait", "1s"}, 3, "was not reached")
-	one.twice("init", "--if-needed")
-	one.start()
-	one.must("init", "--if-needed")
-	two.start()
+	one := NewAgent(t, net, 1)
+	two := NewAgent(t, net, 2)
+	one.Fails([]string{"status", "--wait", "1s"}, 3, "was not reached")
+	runTwice(one, "init", "--if-needed")
+	one.Start()
+	one.Must("init", "--if-needed")
+	two.Start()
 
-	file := two.path("invitation")
-	writeFile(t, file, []byte(two.must("keygen")))
-	two.fails([]string{"join", "--file", file, "--wait", "1s"}, exitNo, "keeps trying")
-	writeFile(t, file, []byte(one.must("invite", "--for", "14d")))
-	two.twice("join", "--file", file, "--replace-key", "--if-needed", "--wait", "2m")
-	two.must("put", "door", "closed")
+	file := two.Path("invitation")
+	writeFile(t, file, []byte(two.Must("keygen")))
+	two.Fails([]string{"join", "--file", file, "--wait", "1s"}, ExitNo, "keeps trying")
+	writeFile(t, file, []byte(one.Must("invite", "--for", "14d")))
+	runTwice(two, "join", "--file", file, "--replace-key", "--if-needed", "--wait", "2m")
+	two.Must("put", "door", "closed")
 
-	two.twice("members", "rename", "shed")
-	one.twice("members", "rename", "shed", "attic")
-	two.awaitFinding("name_differs", "device-2")
-	one.must("members", "promote", "--if-needed", "attic")
-	one.twice("members", "demote", "--if-needed", "attic")
-	one.twice("members", "promote", "--if-needed", "attic")
-	one.twice("members", "add", "--if-needed", "abcdefgh234567ab", "--name", "spare")
-	one.twice("members", "remove", "--if-needed", "spare")
-	one.fails([]string{"members", "remove", "spare"}, exitNo, "there is no member")
+	runTwice(two, "members", "rename", "shed")
+	runTwice(one, "members", "rename", "shed", "attic")
+	two.AwaitFinding("name_differs", "device-2")
+	one.Must("members", "promote", "--if-needed", "attic")
+	runTwice(one, "members", "demote", "--if-needed", "attic")
+	runTwice(one, "members", "promote", "--if-needed", "attic")
+	runTwice(one, "members", "add", "--if-needed", "abcdefgh234567ab", "--name", "spare")
+	runTwice(one, "members", "remove", "--if-needed", "spare")
+	one.Fails([]string{"members", "remove", "spare"}, ExitNo, "there is no member")
 }
 
 func TestInitAfterJoin(t *testing.T) {
 	t.Parallel()
-	a := newAgent(t, lab.New(t, 1), 1)
-	writeFile(t, a.path("invitation"), []byte(a.must("keygen")))
-	a.must("join", "--file", a.path("invitation"))
-	a.fails([]string{"init"}, exitNo, "--anyway")
-	a.start()
-	a.fails([]string{"init", "--if-needed"}, exitNo, "--anyway")
-	a.must("init", "--anyway")
-	a.must("status", "--wait", "2m", "--until", "member")
+	a := NewAgent(t, lab.New(t, 1), 1)
+	writeFile(t, a.Path("invitation"), []byte(a.Must("keygen")))
+	a.Must("join", "--file", a.Path("invitation"))
+	a.Fails([]string{"init"}, ExitNo, "--anyway")
+	a.Start()
+	a.Fails([]string{"init", "--if-needed"}, ExitNo, "--anyway")
+	a.Must("init", "--anyway")
+	a.Must("status", "--wait", "2m", "--until", "member")
 }
 
 func TestRefusedInitMakesNoKey(t *testing.T) {
 	t.Parallel()
-	a := newAgent(t, lab.New(t, 1), 1, "EDGERAFT_BOOTSTRAP_EXPECT=3")
-	a.start()
-	before := a.setupFiles()
-	a.fails([]string{"init"}, exitNo, "expects 3 devices")
-	if after := a.setupFiles(); after != before {
+	a := NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_BOOTSTRAP_EXPECT=3")
+	a.Start()
+	before := setupFiles(a)
+	a.Fails([]string{"init"}, ExitNo, "expects 3 devices")
+	if after := setupFiles(a); after != before {
 		t.Errorf("the files changed from\n%s\nto\n%s", before, after)
 	}
 }

@@ -9,22 +9,22 @@ import (
 
 func TestSettingsEditedWithoutARestart(t *testing.T) {
 	t.Parallel()
-	a := newAgent(t, lab.New(t, 1), 1, "EDGERAFT_DISCOVERY=off")
-	a.start()
-	a.must("init")
-	file := a.dir + "/edgeraft.toml"
+	a := NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_DISCOVERY=off")
+	a.Start()
+	a.Must("init")
+	file := a.Dir + "/edgeraft.toml"
 
-	appendTo(t, file, "on_alarm = \"/bin/true\"\n")
-	a.awaitFinding("settings_changed", a.name())
-	if r := a.doctor(); r.Findings[0].Check != "settings" || r.lacks("on_alarm", "ok", "") == nil {
+	AppendTo(t, file, "on_alarm = \"/bin/true\"\n")
+	a.AwaitFinding("settings_changed", a.Name())
+	if r := a.Doctor(); r.Findings[0].Check != "settings" || r.Lacks("on_alarm", "ok", "") == nil {
 		t.Errorf("doctor judges the file:%s", r)
 	}
 
-	appendTo(t, file, "log.level = \"debug\n")
-	a.must("put", "door", "open")
-	a.must("once", "job", "--", "true")
-	a.awaitFinding("settings_invalid", a.name())
-	if _, err := a.cli("", "lock", "--try", "--data", a.dir+"/data", "x", "--", "true"); err == nil || !strings.Contains(err.Error(), "line 4") {
+	AppendTo(t, file, "log.level = \"debug\n")
+	a.Must("put", "door", "open")
+	a.Must("once", "job", "--", "true")
+	a.AwaitFinding("settings_invalid", a.Name())
+	if _, err := a.CLI("", "lock", "--try", "--data", a.Dir+"/data", "x", "--", "true"); err == nil || !strings.Contains(err.Error(), "line 4") {
 		t.Errorf("a folder was accepted although data_dir is unknown: %v", err)
 	}
 }

@@ -13,19 +13,19 @@ func TestFencedProgramIsSilent(t *testing.T) {
 	const peer = 4
 	net := lab.New(t, peer)
 	tokens := net.ReceiveTokens(peer, lab.DropGone)
-	c := &cluster{t: t, net: net}
+	c := &Cluster{T: t, Net: net}
 	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521",
+		c.Agents = append(c.Agents, NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521",
 			"EDGERAFT_TIMING_HEARTBEAT=200ms", "EDGERAFT_TIMING_ELECTION=1s"))
 	}
-	c.form()
+	c.Form()
 	var newest uint64
-	wrap := func(a *agent, prefix string) {
-		net.Start(a.i, lab.Command{
-			Name: "the wrapper of " + a.name(), Env: a.env,
-			Args: a.commandLine("lock", "--ttl", "6s", "zigbee", "--", "bash", "-c", prefix+net.SendToken(peer)),
+	wrap := func(a *Agent, prefix string) {
+		net.Start(a.Number, lab.Command{
+			Name: "the wrapper of " + a.Name(), Env: a.Env,
+			Args: a.CommandLine("lock", "--ttl", "6s", "zigbee", "--", "bash", "-c", prefix+net.SendToken(peer)),
 		})
-		lab.Eventually(t, "the program on "+a.name()+" sends", 10*lockTTL*slowness, func() error {
+		lab.Eventually(t, "the program on "+a.Name()+" sends", 10*LockTTL*Slowness, func() error {
 			if tokens.Newest() == newest {
 				return fmt.Errorf("the newest token is still %d", newest)
 			}
@@ -34,18 +34,18 @@ func TestFencedProgramIsSilent(t *testing.T) {
 		newest = tokens.Newest()
 	}
 	// The first program ends at SIGTERM, and the second one at SIGKILL.
-	wrap(c.agents[0], "")
+	wrap(c.Agents[0], "")
 	for i, prefix := range []string{"trap '' TERM; ", ""} {
 		net.Isolate(i + 1)
-		wrap(c.agents[i+1], prefix)
+		wrap(c.Agents[i+1], prefix)
 		net.Heal()
-		lab.Eventually(t, "the old connection ends", 10*lockTTL*slowness, func() error {
+		lab.Eventually(t, "the old connection ends", 10*LockTTL*Slowness, func() error {
 			if tokens.Outdated() > 0 {
 				return fmt.Errorf("%d are open", tokens.Outdated())
 			}
 			return nil
 		})
-		c.awaitMembers()
+		c.AwaitMembers()
 	}
 	if late := tokens.Late(); late > 0 {
 		t.Errorf("%d messages of a fenced program arrived after those of its successor", late)

@@ -18,11 +18,11 @@ func TestProgramKeepsItsTimerSlack(t *testing.T) {
 		t.Fatal(err)
 	}
 	net := lab.New(t, 1)
-	a := newAgent(t, net, 1, "EDGERAFT_DISCOVERY=off")
-	a.start()
+	a := NewAgent(t, net, 1, "EDGERAFT_DISCOVERY=off")
+	a.Start()
 	clustertest.Init(t, a)
 	const script = `wrapper=$(awk '$1 == "PPid:" { print $2 }' /proc/$PPID/status); cat /proc/$wrapper/timerslack_ns /proc/self/timerslack_ns`
-	got := strings.Fields(a.must("lock", "boiler", "--", "sh", "-c", script))
+	got := strings.Fields(a.Must("lock", "boiler", "--", "sh", "-c", script))
 	if want := []string{"1000000", strings.TrimSpace(string(usual))}; !slices.Equal(got, want) {
 		t.Errorf("wrapper and program have the slacks %v, want %v", got, want)
 	}

@@ -15,16 +15,16 @@ import (
 func TestSnapshots(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 4)
-	c := &cluster{t: t, net: net}
+	c := &Cluster{T: t, Net: net}
 	for i := range 4 {
-		c.agents = append(c.agents, newAgent(t, net, i+1, "EDGERAFT_LIMITS_LOG_BYTES=1048576"))
+		c.Agents = append(c.Agents, NewAgent(t, net, i+1, "EDGERAFT_LIMITS_LOG_BYTES=1048576"))
 	}
-	newcomer := c.agents[3]
-	c.agents = c.agents[:3]
-	c.form()
-	off := c.others(c.awaitLeader(c.agents))[0]
-	off.proc.Kill()
-	rest := c.others(off)
+	newcomer := c.Agents[3]
+	c.Agents = c.Agents[:3]
+	c.Form()
+	off := c.Others(c.AwaitLeader(c.Agents))[0]
+	off.Proc.Kill()
+	rest := c.Others(off)
 
 	// About four times the limit of the log.
 	const rounds, keys = 200, 50
@@ -32,53 +32,53 @@ func TestSnapshots(t *testing.T) {
 	ctx := t.Context()
 	for i := range rounds {
 		key := fmt.Sprintf("key/%d", i%keys)
-		if _, err := rest[i%2].client.Put(ctx, key, append(fmt.Appendf(nil, "%d ", i), value...), client.PutOptions{}); err != nil {
+		if _, err := rest[i%2].Client.Put(ctx, key, append(fmt.Appendf(nil, "%d ", i), value...), client.PutOptions{}); err != nil {
 			t.Fatalf("put %d: %v", i, err)
 		}
 	}
-	off.start()
-	key, err := rest[0].cli("", "init") // the cluster exists, so init must fail
+	off.Start()
+	key, err := rest[0].CLI("", "init") // the cluster exists, so init must fail
 	if err == nil {
 		t.Errorf("a second init printed %q", key)
 	}
 	joinAs(t, rest[0], newcomer)
-	newcomer.start()
-	c.agents = append(c.agents, newcomer)
-	c.expectKeys(rounds, keys)
+	newcomer.Start()
+	c.Agents = append(c.Agents, newcomer)
+	expectKeys(c, rounds, keys)
 
-	for _, a := range c.agents {
-		a.proc.Kill()
+	for _, a := range c.Agents {
+		a.Proc.Kill()
 	}
-	for _, a := range c.agents {
-		a.start()
+	for _, a := range c.Agents {
+		a.Start()
 	}
-	c.expectKeys(rounds, keys)
-	for _, a := range c.agents {
-		st, err := a.status()
+	expectKeys(c, rounds, keys)
+	for _, a := range c.Agents {
+		st, err := a.Status()
 		if err != nil {
 			t.Fatal(err)
 		}
 		if st.Storage.LogBytes > 1<<20 || st.Storage.Snapshot == 0 {
-			t.Errorf("%s has a log of %d bytes and its snapshot at %d", a.name(), st.Storage.LogBytes, st.Storage.Snapshot)
+			t.Errorf("%s has a log of %d bytes and its snapshot at %d", a.Name(), st.Storage.LogBytes, st.Storage.Snapshot)
 		}
 	}
 }
 
 // joinAs gives a device the key of another device.
-func joinAs(t *testing.T, from, to *agent) {
+func joinAs(t *testing.T, from, to *Agent) {
 	t.Helper()
-	if _, err := to.cli("", "join", "--file", from.dir+"/cluster.key"); err != nil {
+	if _, err := to.CLI("", "join", "--file", from.Dir+"/cluster.key"); err != nil {
 		t.Fatal(err)
 	}
 }
 
 // expectKeys waits until the local state of every device has the last value of each key.
-func (c *cluster) expectKeys(rounds, keys int) {
-	c.t.Helper()
-	for _, a := range c.agents {
-		lab.Eventually(c.t, a.name()+" holds all keys", 60*time.Second*slowness, func() error {
+func expectKeys(c *Cluster, rounds, keys int) {
+	c.T.Helper()
+	for _, a := range c.Agents {
+		lab.Eventually(c.T, a.Name()+" holds all keys", 60*time.Second*Slowness, func() error {
 			for i := rounds - keys; i < rounds; i++ {
-				got, err := a.client.Get(c.t.Context(), fmt.Sprintf("key/%d", i%keys), client.GetOptions{Stale: true})
+				got, err := a.Client.Get(c.T.Context(), fmt.Sprintf("key/%d", i%keys), client.GetOptions{Stale: true})
 				if err != nil {
 					return err
 				}

@@ -18,38 +18,38 @@ import (
 func TestStolenDevice(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 4)
-	c := newCluster(t, net)
-	detectRaces(c.agents...)
-	c.form()
-	one, two, thief := c.agents[0], c.agents[1], c.agents[2]
-	here := []*agent{one, two}
-	c.load = startLoad(t, here)
+	c := NewCluster(t, net)
+	DetectRaces(c.Agents...)
+	c.Form()
+	one, two, thief := c.Agents[0], c.Agents[1], c.Agents[2]
+	here := []*Agent{one, two}
+	c.Load = StartLoad(t, here)
 	var old, fresh api.Invitation
-	invite := func(a *agent, into *api.Invitation) {
+	invite := func(a *Agent, into *api.Invitation) {
 		t.Helper()
-		if err := json.Unmarshal([]byte(a.must("invite", "--json")), into); err != nil || into.Key == "" {
+		if err := json.Unmarshal([]byte(a.Must("invite", "--json")), into); err != nil || into.Key == "" {
 			t.Fatalf("invite printed %+v: %v", into, err)
 		}
 	}
 	invite(thief, &old)
-	one.must("members", "transfer", "device-3")
+	one.Must("members", "transfer", "device-3")
 
 	began := time.Now()
-	if out := one.must("members", "remove", "--stolen", "device-3"); !strings.Contains(out, "device-2 joined ") {
+	if out := one.Must("members", "remove", "--stolen", "device-3"); !strings.Contains(out, "device-2 joined ") {
 		t.Errorf("the devices that joined lately are not listed: %q", out)
 	}
 	took := time.Since(began)
-	c.awaitProgress(here)
-	lab.Eventually(t, "the stolen device has no leader and does not lead", 30*time.Second*slowness, func() error {
-		st, err := thief.status()
+	c.AwaitProgress(here)
+	lab.Eventually(t, "the stolen device has no leader and does not lead", 30*time.Second*Slowness, func() error {
+		st, err := thief.Status()
 		if err == nil && st.Cluster.Leader != "" {
 			err = fmt.Errorf("its leader is %s", st.Cluster.Leader)
 		}
 		return err
 	})
 	for _, a := range here {
-		lab.Eventually(t, a.name()+" has two members and another invitation", 30*time.Second*slowness, func() error {
-			st, err := a.status()
+		lab.Eventually(t, a.Name()+" has two members and another invitation", 30*time.Second*Slowness, func() error {
+			st, err := a.Status()
 			if err == nil && len(st.Members) != 2 {
 				err = fmt.Errorf("members are %+v", st.Members)
 			}
@@ -61,28 +61,28 @@ func TestStolenDevice(t *testing.T) {
 	}
 	t.Logf("removed and listed no more after %v", took)
 
-	thief.proc.Kill()
-	thief.start()
-	four := newAgent(t, net, 4)
-	four.start()
-	if _, err := four.cli(old.Key+"\n", "join"); err != nil {
+	thief.Proc.Kill()
+	thief.Start()
+	four := NewAgent(t, net, 4)
+	four.Start()
+	if _, err := four.CLI(old.Key+"\n", "join"); err != nil {
 		t.Fatal(err)
 	}
-	one.awaitFinding("stranger")
-	two.proc.Kill() // the device then uses its stored data
-	two.start()
-	c.awaitProgress(here)
-	if st, err := one.status(); err != nil || len(st.Members) != 2 {
+	one.AwaitFinding("stranger")
+	two.Proc.Kill() // the device then uses its stored data
+	two.Start()
+	c.AwaitProgress(here)
+	if st, err := one.Status(); err != nil || len(st.Members) != 2 {
 		t.Errorf("a device got in by the old invitation: %+v, %v", st.Members, err)
 	}
-	if _, err := four.cli(fresh.Key+"\n", "join", "--replace-key"); err != nil {
+	if _, err := four.CLI(fresh.Key+"\n", "join", "--replace-key"); err != nil {
 		t.Fatal(err)
 	}
-	c.agents = append(here, four)
-	c.awaitMembers()
-	c.load.end()
-	c.check("after the theft")
-	if log := one.proc.Log(); !strings.Contains(log, "removed as stolen") {
+	c.Agents = append(here, four)
+	c.AwaitMembers()
+	c.Load.End()
+	c.Check("after the theft")
+	if log := one.Proc.Log(); !strings.Contains(log, "removed as stolen") {
 		t.Error("the journal does not tell of it")
 	}
 }
@@ -94,27 +94,27 @@ func TestStolenDevice(t *testing.T) {
 func TestStolenDeviceWithoutMajority(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := newCluster(t, net)
-	c.form()
-	one, two := c.agents[0], c.agents[1]
-	here := []*agent{one, two}
-	two.proc.Kill()
-	if _, err := one.cli("", "members", "remove", "--stolen", "device-3"); err == nil || !strings.Contains(err.Error(), "is shut out") {
+	c := NewCluster(t, net)
+	c.Form()
+	one, two := c.Agents[0], c.Agents[1]
+	here := []*Agent{one, two}
+	two.Proc.Kill()
+	if _, err := one.CLI("", "members", "remove", "--stolen", "device-3"); err == nil || !strings.Contains(err.Error(), "is shut out") {
 		t.Errorf("without a majority: %v", err)
 	}
-	two.start()
-	c.load = startLoad(t, here)
-	c.awaitProgress(here)
+	two.Start()
+	c.Load = StartLoad(t, here)
+	c.AwaitProgress(here)
 	for _, a := range here {
-		lab.Eventually(t, a.name()+" has two members", 30*time.Second*slowness, func() error {
-			st, err := a.status()
+		lab.Eventually(t, a.Name()+" has two members", 30*time.Second*Slowness, func() error {
+			st, err := a.Status()
 			if err == nil && len(st.Members) != 2 {
 				err = fmt.Errorf("members are %+v", st.Members)
 			}
 			return err
 		})
 	}
-	c.load.end()
-	c.agents = here
-	c.check("after the theft")
+	c.Load.End()
+	c.Agents = here
+	c.Check("after the theft")
 }

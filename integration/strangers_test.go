@@ -13,32 +13,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/seal"
 )
-
-// withKey prepares n devices with the same key.
-func withKey(t *testing.T, net *lab.Network, n int, settings ...string) []*agent {
-	t.Helper()
-	key := seal.NewKey()
-	var agents []*agent
-	for i := range n {
-		a := newAgent(t, net, i+1, settings...)
-		if err := seal.WriteKeyFile(filepath.Join(a.dir, "cluster.key"), key, false); err != nil {
-			t.Fatal(err)
-		}
-		agents = append(agents, a)
-	}
-	return agents
-}
-
-// peersOf returns settings with the addresses of n devices and without multicast.
-func peersOf(n int) []string {
-	var all []string
-	for i := range n {
-		all = append(all, fmt.Sprintf("10.77.0.%d:7521", i+1))
-	}
-	return []string{"EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=" + strings.Join(all, ",")}
-}
 
 // A second device with a copy of a member's data directory stops before it acts as a member. It
 // reports the next step and refuses to start again. The cluster continues with the original.
@@ -46,50 +21,50 @@ func peersOf(n int) []string {
 func TestCopiedDataDirectory(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 4)
-	c := &cluster{t: t, net: net, agents: withKey(t, net, 4, append(peersOf(4), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)}
-	second := c.agents[3]
-	c.agents = c.agents[:3]
-	for _, a := range c.agents {
-		a.start()
+	c := &Cluster{T: t, Net: net, Agents: WithKey(t, net, 4, append(PeersOf(4), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)}
+	second := c.Agents[3]
+	c.Agents = c.Agents[:3]
+	for _, a := range c.Agents {
+		a.Start()
 	}
-	c.awaitMembers()
-	c.load = startLoad(t, c.agents)
-	c.awaitProgress(c.agents)
-	original := c.agents[1]
-	original.proc.Kill()
+	c.AwaitMembers()
+	c.Load = StartLoad(t, c.Agents)
+	c.AwaitProgress(c.Agents)
+	original := c.Agents[1]
+	original.Proc.Kill()
 	image := filepath.Join(t.TempDir(), "image")
-	for _, to := range []string{image, filepath.Join(second.dir, "data")} {
-		if out, err := exec.Command("cp", "-a", filepath.Join(original.dir, "data"), to).CombinedOutput(); err != nil {
+	for _, to := range []string{image, filepath.Join(second.Dir, "data")} {
+		if out, err := exec.Command("cp", "-a", filepath.Join(original.Dir, "data"), to).CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
 	}
-	original.start()
-	c.awaitProgress(c.agents)
+	original.Start()
+	c.AwaitProgress(c.Agents)
 
 	for _, when := range []string{"at first", "again", "of an older boot"} {
 		if when == "of an older boot" { // as with an old image
-			original.proc.Kill()
-			original.start()
-			c.awaitProgress(c.agents)
-			if err := os.RemoveAll(filepath.Join(second.dir, "data")); err != nil {
+			original.Proc.Kill()
+			original.Start()
+			c.AwaitProgress(c.Agents)
+			if err := os.RemoveAll(filepath.Join(second.Dir, "data")); err != nil {
 				t.Fatal(err)
 			}
-			if out, err := exec.Command("cp", "-a", image, filepath.Join(second.dir, "data")).CombinedOutput(); err != nil {
+			if out, err := exec.Command("cp", "-a", image, filepath.Join(second.Dir, "data")).CombinedOutput(); err != nil {
 				t.Fatalf("%v: %s", err, out)
 			}
 		}
-		second.proc = net.Start(second.i, lab.Command{Name: "the copy", Args: append(program, "run"), Env: second.env})
-		if err := second.proc.Wait(30 * time.Second * slowness); err == nil {
+		second.Proc = net.Start(second.Number, lab.Command{Name: "the copy", Args: append(Program, "run"), Env: second.Env})
+		if err := second.Proc.Wait(30 * time.Second * Slowness); err == nil {
 			t.Errorf("%s: the copy ended as if all were well", when)
 		}
-		if log := second.proc.Log(); !strings.Contains(log, "a copy of its data directory") || !strings.Contains(log, "delete "+filepath.Join(second.dir, "data")) {
+		if log := second.Proc.Log(); !strings.Contains(log, "a copy of its data directory") || !strings.Contains(log, "delete "+filepath.Join(second.Dir, "data")) {
 			t.Errorf("%s: the copy does not name the next step:\n%s", when, log)
 		}
 	}
-	c.awaitProgress(c.agents)
+	c.AwaitProgress(c.Agents)
 	told := 0
-	for _, a := range []*agent{c.agents[0], c.agents[2]} {
-		st, err := a.status()
+	for _, a := range []*Agent{c.Agents[0], c.Agents[2]} {
+		st, err := a.Status()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -102,83 +77,83 @@ func TestCopiedDataDirectory(t *testing.T) {
 	if told == 0 {
 		t.Error("no other member warns of the copy")
 	}
-	if err := os.RemoveAll(filepath.Join(second.dir, "data")); err != nil {
+	if err := os.RemoveAll(filepath.Join(second.Dir, "data")); err != nil {
 		t.Fatal(err)
 	}
-	second.start()
-	lab.Eventually(t, "it joins as a new device", 60*time.Second*slowness, func() error {
-		st, err := second.status()
+	second.Start()
+	lab.Eventually(t, "it joins as a new device", 60*time.Second*Slowness, func() error {
+		st, err := second.Status()
 		if err == nil && (st.Node.State != "member" || len(st.Members) != 4) {
 			err = fmt.Errorf("%s, %d members", st.Node.State, len(st.Members))
 		}
 		return err
 	})
-	c.load.end()
-	c.check("with a copy refused")
+	c.Load.End()
+	c.Check("with a copy refused")
 }
 
 // Two clusters with the same name and key were founded separately. They stay separate when they
 // meet. Both report the problem and a next step that works.
 func TestTwoClustersOfOneName(t *testing.T) {
 	t.Parallel()
-	needMulticast(t)
+	NeedMulticast(t)
 	net := lab.New(t, 3)
-	agents := withKey(t, net, 3)
+	agents := WithKey(t, net, 3)
 	ids := map[string]bool{}
 	for i, a := range agents[:2] {
 		net.Isolate(1, 2)
-		a.start()
+		a.Start()
 		var setup api.Setup
-		if err := json.Unmarshal([]byte(a.must("init", "--json")), &setup); err != nil {
+		if err := json.Unmarshal([]byte(a.Must("init", "--json")), &setup); err != nil {
 			t.Fatal(err)
 		}
 		ids[setup.ClusterID] = true
-		a.must("put", "cluster", fmt.Sprint(i))
+		a.Must("put", "cluster", fmt.Sprint(i))
 	}
 	if len(ids) != 2 {
 		t.Fatalf("%d clusters were founded: %v", len(ids), ids)
 	}
 	// Discovery would find the other cluster in its next round, up to a minute later. A starting
 	// device searches at once.
-	agents[1].proc.Kill()
+	agents[1].Proc.Kill()
 	net.Heal()
-	agents[1].start()
+	agents[1].Start()
 	for _, a := range agents[:2] {
-		found := a.awaitFinding("second_cluster")
+		found := a.AwaitFinding("second_cluster")
 		message := found.Text + found.Next
-		st, err := a.status()
+		st, err := a.Status()
 		if err != nil {
 			t.Fatal(err)
 		}
 		for id := range ids {
 			if id != st.Cluster.ID && !strings.Contains(message, id) {
-				t.Errorf("%s does not name the other cluster: %s", a.name(), message)
+				t.Errorf("%s does not name the other cluster: %s", a.Name(), message)
 			}
 		}
 		if !strings.Contains(message, "edgeraft join --as-new") {
-			t.Errorf("%s does not name the next step: %s", a.name(), message)
+			t.Errorf("%s does not name the next step: %s", a.Name(), message)
 		}
-		a.awaitLog("A second cluster with this name and invitation exists")
+		a.AwaitLog("A second cluster with this name and invitation exists")
 	}
 	// A third device joins exactly one of them.
-	agents[2].start()
-	lab.Eventually(t, "the third device belongs to one", 60*time.Second*slowness, func() error {
-		st, err := agents[2].status()
+	agents[2].Start()
+	lab.Eventually(t, "the third device belongs to one", 60*time.Second*Slowness, func() error {
+		st, err := agents[2].Status()
 		if err == nil && st.Node.State != "member" {
 			err = errors.New(st.Node.State)
 		}
 		return err
 	})
 	for i, a := range agents[:2] {
-		if got := a.must("get", "--stale", "cluster"); got != fmt.Sprint(i) {
-			t.Errorf("the clusters mix: %s has %s", a.name(), got)
+		if got := a.Must("get", "--stale", "cluster"); got != fmt.Sprint(i) {
+			t.Errorf("the clusters mix: %s has %s", a.Name(), got)
 		}
 	}
-	st, err := agents[2].status()
+	st, err := agents[2].Status()
 	if err != nil {
 		t.Fatal(err)
 	}
-	one, err := agents[0].status()
+	one, err := agents[0].Status()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -186,10 +161,10 @@ func TestTwoClustersOfOneName(t *testing.T) {
 	if st.Cluster.ID == one.Cluster.ID {
 		other = agents[1]
 	}
-	other.proc.Kill()
-	if err := os.RemoveAll(filepath.Join(other.dir, "data")); err != nil {
+	other.Proc.Kill()
+	if err := os.RemoveAll(filepath.Join(other.Dir, "data")); err != nil {
 		t.Fatal(err)
 	}
-	other.start()
-	lab.Eventually(t, "one cluster is left", 60*time.Second*slowness, func() error { return oneCluster(agents) })
+	other.Start()
+	lab.Eventually(t, "one cluster is left", 60*time.Second*Slowness, func() error { return oneCluster(agents) })
 }

@@ -33,7 +33,7 @@ type tally struct {
 }
 
 // startTally raises a counter on a device until the test ends.
-func startTally(t *testing.T, a *agent) *tally {
+func startTally(t *testing.T, a *Agent) *tally {
 	t.Helper()
 	ctx := t.Context()
 	for first := 0; first < tallyKeys; first += 100 {
@@ -41,13 +41,13 @@ func startTally(t *testing.T, a *agent) *tally {
 		for i := range 100 {
 			txn.Then = append(txn.Then, api.Operation{Op: "put", Key: fmt.Sprintf("tally/%04d", first+i), Bytes: api.BytesOf([]byte("0"))})
 		}
-		lab.Eventually(t, "the keys are stored", time.Minute*slowness, func() error {
-			_, err := a.client.Txn(ctx, txn)
+		lab.Eventually(t, "the keys are stored", time.Minute*Slowness, func() error {
+			_, err := a.Client.Txn(ctx, txn)
 			return err
 		})
 	}
-	lab.Eventually(t, "the object exists", time.Minute*slowness, func() error {
-		_, err := a.client.OpenObject(ctx, tallyObject, "tally", 1)
+	lab.Eventually(t, "the object exists", time.Minute*Slowness, func() error {
+		_, err := a.Client.OpenObject(ctx, tallyObject, "tally", 1)
 		return err
 	})
 	n := new(tally)
@@ -57,14 +57,14 @@ func startTally(t *testing.T, a *agent) *tally {
 		// A change that fails is not acknowledged, so no reader has to see it.
 		for value := int64(1); ctx.Err() == nil; value++ {
 			text := strconv.AppendInt(nil, value, 10)
-			if index, err := a.client.Put(ctx, tallyKey, text, client.PutOptions{}); err == nil {
+			if index, err := a.Client.Put(ctx, tallyKey, text, client.PutOptions{}); err == nil {
 				n.value.Store(value)
 				n.index.Store(index)
 			}
-			if proposed, err := a.client.Propose(ctx, text); err == nil {
+			if proposed, err := a.Client.Propose(ctx, text); err == nil {
 				n.index.Store(proposed.Index)
 			}
-			if appended, err := a.client.Append(ctx, tallyObject, 1, text); err == nil {
+			if appended, err := a.Client.Append(ctx, tallyObject, 1, text); err == nil {
 				n.number.Store(appended.Number)
 				n.index.Store(appended.Index)
 			}
@@ -76,7 +76,7 @@ func startTally(t *testing.T, a *agent) *tally {
 func (n *tally) awaitMore(t *testing.T) {
 	t.Helper()
 	goal := n.value.Load() + 10
-	lab.Eventually(t, "the counter rises", time.Minute*slowness, func() error {
+	lab.Eventually(t, "the counter rises", time.Minute*Slowness, func() error {
 		if value := n.value.Load(); value < goal {
 			return fmt.Errorf("it is at %d of %d", value, goal)
 		}
@@ -155,7 +155,7 @@ func (n *tally) watchObject(ctx context.Context, c *client.Client) error {
 
 // startReaders begins each kind of read on a device, and repeats it until it gets an answer. The
 // returned function waits for all answers.
-func (n *tally) startReaders(t *testing.T, a *agent) (wait func()) {
+func (n *tally) startReaders(t *testing.T, a *Agent) (wait func()) {
 	var readers sync.WaitGroup
 	t.Cleanup(readers.Wait)
 	for name, read := range map[string]func(context.Context, *client.Client) error{
@@ -163,17 +163,17 @@ func (n *tally) startReaders(t *testing.T, a *agent) (wait func()) {
 		"a long list": n.list, "the stream of an object": n.watchObject,
 	} {
 		readers.Go(func() {
-			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute*slowness)
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute*Slowness)
 			defer cancel()
 			// Much faster than lab.Eventually, to meet the first moment of the socket.
 			retry := time.NewTicker(time.Millisecond)
 			defer retry.Stop()
 			for range retry.C {
-				switch err := read(ctx, a.client); {
+				switch err := read(ctx, a.Client); {
 				case errors.Is(err, errSeenEnough):
 					return
 				case errors.Is(err, errOutdated) || ctx.Err() != nil:
-					t.Errorf("%s on %s: %v", name, a.name(), err)
+					t.Errorf("%s on %s: %v", name, a.Name(), err)
 					return
 				}
 			}
@@ -183,15 +183,15 @@ func (n *tally) startReaders(t *testing.T, a *agent) (wait func()) {
 }
 
 // streamCluster returns three devices, a counter that rises on their leader, and a follower.
-func streamCluster(t *testing.T) (*cluster, *tally, *agent) {
+func streamCluster(t *testing.T) (*Cluster, *tally, *Agent) {
 	t.Helper()
 	net := lab.New(t, 3)
-	c := newCluster(t, net, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521")
-	c.form()
-	leader := c.awaitLeader(c.agents)
+	c := NewCluster(t, net, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521")
+	c.Form()
+	leader := c.AwaitLeader(c.Agents)
 	n := startTally(t, leader)
 	n.awaitMore(t)
-	return c, n, c.others(leader)[0]
+	return c, n, c.Others(leader)[0]
 }
 
 // Watches, lists and objects are linearizable from the first moment after the start of an agent.
@@ -199,14 +199,14 @@ func TestStreamsAfterAStart(t *testing.T) {
 	t.Parallel()
 	c, n, follower := streamCluster(t)
 	for round := range 6 {
-		follower.proc.Kill()
+		follower.Proc.Kill()
 		n.awaitMore(t)
 		if round%2 == 1 { // the agent cannot catch up before the readers arrive
-			c.net.Isolate(follower.i)
+			c.Net.Isolate(follower.Number)
 		}
 		wait := n.startReaders(t, follower)
-		follower.start()
-		c.net.Heal()
+		follower.Start()
+		c.Net.Heal()
 		wait()
 	}
 }
@@ -215,19 +215,19 @@ func TestStreamsAfterAStart(t *testing.T) {
 func TestWatchOnAnIsolatedDevice(t *testing.T) {
 	t.Parallel()
 	c, n, follower := streamCluster(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute*slowness)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute*Slowness)
 	defer cancel()
 	var isolated, healed bool
 	var acked, seen uint64
-	err := follower.client.Watch(ctx, client.WatchOptions{Progress: true}, func(e api.Event) error {
+	err := follower.Client.Watch(ctx, client.WatchOptions{Progress: true}, func(e api.Event) error {
 		switch {
 		case e.Kind == api.KindCurrent && !isolated:
-			c.net.Isolate(follower.i)
+			c.Net.Isolate(follower.Number)
 			isolated = true
 		case e.Kind == api.KindNoLeader && isolated && !healed:
 			n.awaitMore(t)
 			acked = n.index.Load()
-			c.net.Heal()
+			c.Net.Heal()
 			healed = true
 		case e.Kind == api.KindCurrent && healed:
 			seen = e.Index
@@ -245,11 +245,11 @@ func TestWatchOnAnIsolatedDevice(t *testing.T) {
 
 func TestTheLimitOfStreamsIsAFinding(t *testing.T) {
 	t.Parallel()
-	a := newAgent(t, lab.New(t, 1), 1)
-	a.start()
-	a.must("init")
+	a := NewAgent(t, lab.New(t, 1), 1)
+	a.Start()
+	a.Must("init")
 	for range 1024 {
-		conn, err := net.Dial("unix", filepath.Join(a.dir, "s"))
+		conn, err := net.Dial("unix", filepath.Join(a.Dir, "s"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -258,5 +258,5 @@ func TestTheLimitOfStreamsIsAFinding(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	a.awaitFinding("streams_full", "1024 streams")
+	a.AwaitFinding("streams_full", "1024 streams")
 }

@@ -20,24 +20,24 @@ func TestAlarmsOutlastAnUpgrade(t *testing.T) {
 		}
 	}
 	record("queue|crash")
-	c := releasedCluster(t, lab.FifthRelease, "EDGERAFT_ON_ALARM="+script)
-	one := c.agents[0]
+	c := ReleasedCluster(t, lab.FifthRelease, "EDGERAFT_ON_ALARM="+script)
+	one := c.Agents[0]
 	failJob := func(queue string) {
-		one.awaitCLI("queue", "put", "--attempts", "1", queue, "x")
-		one.run("queue", "work", queue, "--", "false")
+		one.AwaitCLI("queue", "put", "--attempts", "1", queue, "x")
+		one.Run("queue", "work", queue, "--", "false")
 	}
 	failJob("101")
 	want := "problem edgeraft queue list 101 failed\n"
-	awaitText(t, told, want)
+	AwaitText(t, told, want)
 	// Meanwhile the followers, too, note the first alarm.
-	one.run("lock", "--restart", "crash", "--", "false")
-	awaitText(t, told, want+"problem edgeraft service status crash\n")
+	one.Run("lock", "--restart", "crash", "--", "false")
+	AwaitText(t, told, want+"problem edgeraft service status crash\n")
 	record("queue") // a follower may stop before it has noted the second one
 
-	for _, a := range c.agents {
-		a.upgrade()
-		a.awaitFinding("service_failing", "exit code 1")
+	for _, a := range c.Agents {
+		a.Upgrade()
+		a.AwaitFinding("service_failing", "exit code 1")
 	}
 	failJob("102")
-	awaitText(t, told, want+"problem edgeraft service status crash\nproblem edgeraft queue list 102 failed\n")
+	AwaitText(t, told, want+"problem edgeraft service status crash\nproblem edgeraft queue list 102 failed\n")
 }

@@ -25,51 +25,51 @@ func TestUpgradeOfData(t *testing.T) {
 }
 
 func upgradeOfData(t *testing.T, revision string) {
-	c := &folders{cluster: releasedCluster(t, revision), dirs: map[*agent]string{}, proc: map[*agent]*lab.Process{}}
-	one := c.agents[0]
-	two := c.agents[1]
-	run := func(a *agent) {
-		args := a.commandLine("lock", "--restart", "--data", c.dirs[a], "notes", "--", "sleep", "1000")
-		c.proc[a] = c.net.Start(a.i, lab.Command{Name: "the notes of " + a.name(), Env: a.env, Args: args})
+	c := &Folders{Cluster: ReleasedCluster(t, revision), Dirs: map[*Agent]string{}, Proc: map[*Agent]*lab.Process{}}
+	one := c.Agents[0]
+	two := c.Agents[1]
+	run := func(a *Agent) {
+		args := a.CommandLine("lock", "--restart", "--data", c.Dirs[a], "notes", "--", "sleep", "1000")
+		c.Proc[a] = c.Net.Start(a.Number, lab.Command{Name: "the notes of " + a.Name(), Env: a.Env, Args: args})
 	}
-	write := func(a *agent, name, text string) {
-		if err := os.WriteFile(c.dirs[a]+"/"+name, []byte(text), 0o644); err != nil {
+	write := func(a *Agent, name, text string) {
+		if err := os.WriteFile(c.Dirs[a]+"/"+name, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
 	var token uint64
-	moveTo := func(a *agent, want string) {
+	moveTo := func(a *Agent, want string) {
 		t.Helper()
-		a.awaitCLI("locks", "move", "notes", a.name())
-		_, token = c.awaitHolder("notes", token, one, two)
-		if got := c.content(a, false); got["list"] != want {
+		a.AwaitCLI("locks", "move", "notes", a.Name())
+		_, token = awaitHolder(c, "notes", token, one, two)
+		if got := folderContent(c, a, false); got["list"] != want {
 			t.Fatalf("the program runs on %v, want %q", got, want)
 		}
 	}
-	upgrade := func(a *agent) {
-		c.proc[a].Kill()
-		a.upgrade()
+	upgrade := func(a *Agent) {
+		c.Proc[a].Kill()
+		a.Upgrade()
 		run(a)
 		lab.Eventually(t, "the new release answers", time.Minute, func() error {
-			copies, err := replica.Copies(t.Context(), a.client, "notes")
-			if !slices.ContainsFunc(copies, func(c replica.DeviceCopy) bool { return c.DeviceName == a.name() && c.Format > 0 }) {
+			copies, err := replica.Copies(t.Context(), a.Client, "notes")
+			if !slices.ContainsFunc(copies, func(c replica.DeviceCopy) bool { return c.DeviceName == a.Name() && c.Format > 0 }) {
 				return fmt.Errorf("%+v, %v", copies, err)
 			}
 			return nil
 		})
-		_, token = c.awaitHolder("notes", 0, one, two)
+		_, token = awaitHolder(c, "notes", 0, one, two)
 	}
-	c.dirs[one] = t.TempDir()
-	c.dirs[two] = t.TempDir()
+	c.Dirs[one] = t.TempDir()
+	c.Dirs[two] = t.TempDir()
 	write(one, "list", "milk")
 	write(two, "own", "mine")
 	run(one)
-	c.awaitHolder("notes", 0, one)
+	awaitHolder(c, "notes", 0, one)
 	run(two)
-	c.awaitHolder("notes", 0, one, two)
+	awaitHolder(c, "notes", 0, one, two)
 	write(one, "list", "milk, eggs")
 	lab.Eventually(t, "the release has a restore point", time.Minute, func() error {
-		if out := two.must("data", "list", "notes"); !strings.Contains(out, "restore point") {
+		if out := two.Must("data", "list", "notes"); !strings.Contains(out, "restore point") {
 			return errors.New(out)
 		}
 		return nil
@@ -79,7 +79,7 @@ func upgradeOfData(t *testing.T, revision string) {
 	var old []replica.Saved
 	// The device may be missing from one answer, as its agent has just restarted.
 	lab.Eventually(t, "the kept files and the restore point are listed", time.Minute, func() error {
-		if old = two.savedStates("notes"); len(old) < 2 {
+		if old = savedStates(two, "notes"); len(old) < 2 {
 			return fmt.Errorf("%+v", old)
 		}
 		return nil
@@ -96,11 +96,11 @@ func upgradeOfData(t *testing.T, revision string) {
 		if i < 0 {
 			t.Fatalf("the saved states are %+v", old)
 		}
-		one.must("data", "restore", "--yes", "notes", "--id", fmt.Sprint(old[i].ID))
+		one.Must("data", "restore", "--yes", "notes", "--id", fmt.Sprint(old[i].ID))
 		hasList := !kept || old[i].Partial // which is laid over the present data
-		if got := c.content(two, false); (got["list"] == "milk") != hasList || (got["own"] == "mine") != kept {
+		if got := folderContent(c, two, false); (got["list"] == "milk") != hasList || (got["own"] == "mine") != kept {
 			t.Fatalf("after the restore of %+v, the program runs on %v", old[i], got)
 		}
-		_, token = c.awaitHolder("notes", token, one, two)
+		_, token = awaitHolder(c, "notes", token, one, two)
 	}
 }

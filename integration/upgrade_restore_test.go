@@ -10,31 +10,31 @@ import (
 // Release 0.5 would add other idempotency keys at the restore, and later apply a repetition that the others skip.
 func TestNoMemberMissesTheLevelOfARestore(t *testing.T) {
 	t.Parallel()
-	other := newAgent(t, lab.New(t, 1), 1)
-	other.release = lab.ReleaseBinary(t, lab.SixthRelease) // a backup of a new cluster would need a higher level
-	other.start()
-	other.must("init")
-	other.awaitCLI("put", "door", "shut")
-	if _, err := other.client.WithKey(client.Key{Text: "own"}).Put(t.Context(), "door", []byte("open"), client.PutOptions{}); err != nil {
+	other := NewAgent(t, lab.New(t, 1), 1)
+	other.Release = lab.ReleaseBinary(t, lab.SixthRelease) // a backup of a new cluster would need a higher level
+	other.Start()
+	other.Must("init")
+	other.AwaitCLI("put", "door", "shut")
+	if _, err := other.Client.WithKey(client.Key{Text: "own"}).Put(t.Context(), "door", []byte("open"), client.PutOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	file := other.path("state.backup")
-	other.must("backup", file)
+	file := other.Path("state.backup")
+	other.Must("backup", file)
 	restore := []string{"restore", "--yes", file}
 
-	c := upgradedCluster(t)
-	one := c.agents[0]
-	back := c.agents[2]
-	one.awaitCLI("members", "transfer", one.name())
-	one.run("present", "here", "all have told their level")
-	one.awaitCLI("get", "here")
-	back.proc.Kill()
-	one.fails(restore, exitNo, "no word from "+back.name())
-	back.start()
-	one.awaitCLI(restore...)
-	back.proc.Kill()
+	c := UpgradedCluster(t)
+	one := c.Agents[0]
+	back := c.Agents[2]
+	one.AwaitCLI("members", "transfer", one.Name())
+	one.Run("present", "here", "all have told their level")
+	one.AwaitCLI("get", "here")
+	back.Proc.Kill()
+	one.Fails(restore, ExitNo, "no word from "+back.Name())
+	back.Start()
+	one.AwaitCLI(restore...)
+	back.Proc.Kill()
 
-	c.expectNoDowngrade(t, back, lab.FifthRelease, "the identity file")
-	back.upgrade()
-	back.awaitCLI("get", "door")
+	c.ExpectNoDowngrade(t, back, lab.FifthRelease, "the identity file")
+	back.Upgrade()
+	back.AwaitCLI("get", "door")
 }

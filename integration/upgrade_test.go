@@ -15,32 +15,6 @@ import (
 	"github.com/edgeraft/edgeraft/integration/runs"
 )
 
-// releasedCluster forms a cluster of three with the real program of a release, or with the program under
-// test for "".
-func releasedCluster(t *testing.T, revision string, settings ...string) *cluster {
-	c := &cluster{t: t, net: lab.New(t, 3)}
-	settings = append(settings, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521",
-		"EDGERAFT_TIMING_HEARTBEAT=200ms", "EDGERAFT_TIMING_ELECTION=1s")
-	for i := range 3 {
-		a := newAgent(t, c.net, i+1, settings...)
-		if revision != "" {
-			a.release = lab.ReleaseBinary(t, revision)
-		}
-		c.agents = append(c.agents, a)
-	}
-	c.form()
-	return c
-}
-
-// upgrade replaces the agent by the program under test.
-func (a *agent) upgrade() {
-	if a.proc.Running() {
-		a.proc.Terminate(30 * time.Second * slowness)
-	}
-	a.release = ""
-	a.start()
-}
-
 // The agents are upgraded one by one under writes. The program under the old wrapper runs throughout,
 // with an old and with a new leader, and afterwards moves to a new wrapper.
 func TestRollingUpgrade(t *testing.T) {
@@ -54,87 +28,77 @@ func TestRollingUpgrade(t *testing.T) {
 }
 
 func rollingUpgrade(t *testing.T, revision string) {
-	c := &locked{
-		cluster: releasedCluster(t, revision), wrappers: map[*agent]*lab.Process{}, file: filepath.Join(t.TempDir(), "runs"),
-		ttl: 15 * time.Second, // an agent must restart within it, also on a busy machine
+	c := &Locked{
+		Cluster: ReleasedCluster(t, revision), Wrappers: map[*Agent]*lab.Process{}, File: filepath.Join(t.TempDir(), "runs"),
+		TTL: 15 * time.Second, // an agent must restart within it, also on a busy machine
 	}
-	if err := runs.Create(c.file); err != nil {
+	if err := runs.Create(c.File); err != nil {
 		t.Fatal(err)
 	}
-	for _, a := range c.agents {
-		c.startWrapper(a)
+	for _, a := range c.Agents {
+		c.StartWrapper(a)
 	}
-	owner, worker := c.owner(0)
-	standby := c.others(owner)
-	c.load = startLoad(t, c.agents)
-	c.awaitProgress(c.agents)
-	for _, a := range []*agent{standby[0], owner, standby[1]} {
-		a.upgrade()
-		for _, leader := range []*agent{standby[1], a} {
-			a.awaitCLI("members", "transfer", leader.name())
-			c.awaitProgress(c.agents)
+	owner, worker := c.Owner(0)
+	standby := c.Others(owner)
+	c.Load = StartLoad(t, c.Agents)
+	c.AwaitProgress(c.Agents)
+	for _, a := range []*Agent{standby[0], owner, standby[1]} {
+		a.Upgrade()
+		for _, leader := range []*Agent{standby[1], a} {
+			a.AwaitCLI("members", "transfer", leader.Name())
+			c.AwaitProgress(c.Agents)
 		}
 	}
-	c.load.end()
+	c.Load.End()
 	upgraded := runs.Now()
-	c.check("after the upgrade")
-	lab.Eventually(t, "the program outlives a TTL", 4*c.ttl, func() error {
-		if newest := c.newest(); newest.Last() < upgraded+c.ttl {
+	c.Check("after the upgrade")
+	lab.Eventually(t, "the program outlives a TTL", 4*c.TTL, func() error {
+		if newest := c.Newest(); newest.Last() < upgraded+c.TTL {
 			return fmt.Errorf("the newest worker is %+v", newest)
 		}
 		return nil
 	})
-	if n := len(c.workers()); n != 1 {
+	if n := len(c.Workers()); n != 1 {
 		t.Fatalf("the program was started %d times", n)
 	}
 
 	for _, a := range standby {
-		c.wrappers[a].Kill()
-		c.startWrapper(a)
+		c.Wrappers[a].Kill()
+		c.StartWrapper(a)
 	}
-	c.wrappers[owner].Kill()
-	c.owner(worker.First())
-	c.judge()
-}
-
-// awaitCLI repeats a command until it succeeds, and returns its output.
-func (a *agent) awaitCLI(args ...string) (out string) {
-	a.t.Helper()
-	lab.Eventually(a.t, strings.Join(args, " "), time.Minute*slowness, func() (err error) {
-		out, err = a.cli("", args...)
-		return err
-	})
-	return strings.TrimSpace(out)
+	c.Wrappers[owner].Kill()
+	c.Owner(worker.First())
+	c.Judge()
 }
 
 // A cluster of release 0.1 migrates on the device that missed the last writes, and keeps its whole history.
 func TestMigrationOfFirstRelease(t *testing.T) {
 	t.Parallel()
-	c := releasedCluster(t, lab.FirstRelease, "EDGERAFT_FLASH_COMMIT_WINDOW=0s")
-	behind, ahead := c.agents[2], c.agents[:2]
-	c.load = startLoad(t, c.agents)
-	c.awaitProgress(c.agents)
-	behind.proc.Kill()
-	c.awaitProgress(ahead)
-	c.load.end()
-	ahead[0].must("put", "door", "closed", "--idempotency-key", "close")
+	c := ReleasedCluster(t, lab.FirstRelease, "EDGERAFT_FLASH_COMMIT_WINDOW=0s")
+	behind, ahead := c.Agents[2], c.Agents[:2]
+	c.Load = StartLoad(t, c.Agents)
+	c.AwaitProgress(c.Agents)
+	behind.Proc.Kill()
+	c.AwaitProgress(ahead)
+	c.Load.End()
+	ahead[0].Must("put", "door", "closed", "--idempotency-key", "close")
 	for _, a := range ahead {
-		a.proc.Kill()
+		a.Proc.Kill()
 	}
-	for _, a := range c.agents {
-		a.env = append(a.env, "EDGERAFT_BOOTSTRAP_EXPECT=3") // must not found an empty cluster
-		a.upgrade()
-		a.awaitFinding("migration_pending")
-		a.awaitLog("obsolete")
+	for _, a := range c.Agents {
+		a.Env = append(a.Env, "EDGERAFT_BOOTSTRAP_EXPECT=3") // must not found an empty cluster
+		a.Upgrade()
+		a.AwaitFinding("migration_pending")
+		a.AwaitLog("obsolete")
 	}
-	behind.fails([]string{"migrate"}, exitNo, "majority")
-	behind.must("migrate", filepath.Join(ahead[0].dir, "data", "log.db.623af0f"))
-	c.awaitMembers()
-	c.check("after the migration")
-	for _, a := range c.agents {
-		a.awaitCLI("status")
-		if got := a.awaitCLI("get", "door"); got != "closed" {
-			t.Errorf("on %s the door is %q", a.name(), got)
+	behind.Fails([]string{"migrate"}, ExitNo, "majority")
+	behind.Must("migrate", filepath.Join(ahead[0].Dir, "data", "log.db.623af0f"))
+	c.AwaitMembers()
+	c.Check("after the migration")
+	for _, a := range c.Agents {
+		a.AwaitCLI("status")
+		if got := a.AwaitCLI("get", "door"); got != "closed" {
+			t.Errorf("on %s the door is %q", a.Name(), got)
 		}
 	}
 }
@@ -144,19 +108,19 @@ func TestFlagsOfReleases(t *testing.T) {
 	t.Parallel()
 	commandLine := regexp.MustCompile(`(?m)^  ([a-z]+(?: [a-z]+)?)  `)
 	flagLine := regexp.MustCompile(`(?m)^  (--[a-z-]+)`)
-	now := newAgent(t, nil, 1)
+	now := NewAgent(t, nil, 1)
 	tried := map[string]bool{} // most flags are in several releases
 	for _, revision := range []string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease, lab.FourthRelease, lab.FifthRelease, lab.SixthRelease} {
-		then := newAgent(t, nil, 2)
-		then.release = lab.ReleaseBinary(t, revision)
+		then := NewAgent(t, nil, 2)
+		then.Release = lab.ReleaseBinary(t, revision)
 		allCommands := []string{"help"}
 		if !slices.Contains([]string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease}, revision) {
 			allCommands = []string{"help", "all"}
 		}
 		flags := 0
-		for _, command := range commandLine.FindAllStringSubmatch(then.must(allCommands...), -1) {
+		for _, command := range commandLine.FindAllStringSubmatch(then.Must(allCommands...), -1) {
 			name := strings.Fields(command[1])
-			for _, flag := range flagLine.FindAllStringSubmatch(then.must(append(name, "--help")...), -1) {
+			for _, flag := range flagLine.FindAllStringSubmatch(then.Must(append(name, "--help")...), -1) {
 				flags++
 				line := command[1] + " " + flag[1]
 				if tried[line] {
@@ -164,7 +128,7 @@ func TestFlagsOfReleases(t *testing.T) {
 				}
 				tried[line] = true
 				// --help keeps the command from running. The value need not be valid.
-				_, err := now.cli("", slices.Concat(name, []string{flag[1] + "=1", "--help"})...)
+				_, err := now.CLI("", slices.Concat(name, []string{flag[1] + "=1", "--help"})...)
 				if err != nil && !strings.Contains(err.Error(), "invalid value") {
 					t.Errorf("%s: %v", revision, err)
 				}
@@ -179,59 +143,49 @@ func TestFlagsOfReleases(t *testing.T) {
 // Draining is the smallest command that the previous release cannot apply.
 func TestNewCommandsWaitForAllMembers(t *testing.T) {
 	t.Parallel()
-	c := releasedCluster(t, lab.PreviousRelease)
-	one, two, old := c.agents[0], c.agents[1], c.agents[2]
-	one.upgrade()
-	two.upgrade()
-	for _, leader := range []*agent{old, two} {
-		one.awaitCLI("members", "transfer", leader.name())
-		one.fails([]string{"drain", one.name()}, exitNo, "upgrade edgeraft on "+old.name())
+	c := ReleasedCluster(t, lab.PreviousRelease)
+	one, two, old := c.Agents[0], c.Agents[1], c.Agents[2]
+	one.Upgrade()
+	two.Upgrade()
+	for _, leader := range []*Agent{old, two} {
+		one.AwaitCLI("members", "transfer", leader.Name())
+		one.Fails([]string{"drain", one.Name()}, ExitNo, "upgrade edgeraft on "+old.Name())
 	}
-	released := old.release
-	old.upgrade()
-	one.awaitCLI("drain", one.name())
-	old.proc.Kill()
-	one.awaitCLI("undrain", one.name())
+	released := old.Release
+	old.Upgrade()
+	one.AwaitCLI("drain", one.Name())
+	old.Proc.Kill()
+	one.AwaitCLI("undrain", one.Name())
 
 	// A new card with the previous release stays out.
-	if err := os.RemoveAll(filepath.Join(old.dir, "data")); err != nil {
+	if err := os.RemoveAll(filepath.Join(old.Dir, "data")); err != nil {
 		t.Fatal(err)
 	}
-	old.release = released
-	old.start()
-	old.awaitFinding("not_admitted", "newer version")
-	status, err := old.client.Status(t.Context())
+	old.Release = released
+	old.Start()
+	old.AwaitFinding("not_admitted", "newer version")
+	status, err := old.Client.Status(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	two.fails([]string{"members", "add", status.Node.ID, "--name", "late"}, exitNo, "upgrade the device")
-}
-
-// expectNoDowngrade starts a stopped agent with an earlier release, which must end for this reason.
-func (c *cluster) expectNoDowngrade(t *testing.T, back *agent, release, reason string) {
-	t.Helper()
-	back.release = lab.ReleaseBinary(t, release)
-	back.proc = c.net.Start(back.i, lab.Command{Name: "the earlier release", Args: back.commandLine("run"), Env: back.env})
-	if err := back.proc.Wait(30 * time.Second * slowness); err == nil || !strings.Contains(back.proc.Log(), reason) {
-		t.Fatalf("the earlier release ended with: %v", err)
-	}
+	two.Fails([]string{"members", "add", status.Node.ID, "--name", "late"}, ExitNo, "upgrade the device")
 }
 
 // The earlier release cannot read an acquire with a short lease. It would take the lock for free, and run a second copy.
 func TestNoDowngradeAfterFast(t *testing.T) {
 	t.Parallel()
-	c := upgradedCluster(t)
-	one, back := c.agents[0], c.agents[2]
-	if err := one.client.DefineService(t.Context(), api.ServiceSpec{Name: "web", Units: []string{"web.service"}, Fast: true}); err != nil {
+	c := UpgradedCluster(t)
+	one, back := c.Agents[0], c.Agents[2]
+	if err := one.Client.DefineService(t.Context(), api.ServiceSpec{Name: "web", Units: []string{"web.service"}, Fast: true}); err != nil {
 		t.Fatal(err)
 	}
-	one.awaitCLI("put", "after", "the level")
-	back.awaitCLI("get", "after")
-	back.proc.Terminate(30 * time.Second * slowness)
+	one.AwaitCLI("put", "after", "the level")
+	back.AwaitCLI("get", "after")
+	back.Proc.Terminate(30 * time.Second * Slowness)
 
-	c.expectNoDowngrade(t, back, lab.ThirdRelease, "another version of edgeraft")
-	back.upgrade()
-	back.awaitCLI("get", "after")
+	c.ExpectNoDowngrade(t, back, lab.ThirdRelease, "another version of edgeraft")
+	back.Upgrade()
+	back.AwaitCLI("get", "after")
 }
 
 // The package replaces the configuration file. A person who then puts the earlier program back keeps that file.
@@ -243,14 +197,14 @@ func TestLastReleaseReadsThePackagedConfiguration(t *testing.T) {
 	}
 	for _, revision := range []string{lab.ThirdRelease, lab.SixthRelease} {
 		t.Run(revision, func(t *testing.T) {
-			a := newAgent(t, lab.New(t, 1), 1)
-			a.release = lab.ReleaseBinary(t, revision)
-			if err := os.WriteFile(a.path("edgeraft.toml"), packaged, 0o600); err != nil {
+			a := NewAgent(t, lab.New(t, 1), 1)
+			a.Release = lab.ReleaseBinary(t, revision)
+			if err := os.WriteFile(a.Path("edgeraft.toml"), packaged, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			a.env = append(a.env, "EDGERAFT_DATA_DIR="+a.path("data"))
-			a.start()
-			a.must("init")
+			a.Env = append(a.Env, "EDGERAFT_DATA_DIR="+a.Path("data"))
+			a.Start()
+			a.Must("init")
 		})
 	}
 }

@@ -14,15 +14,12 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-// allowVolatile lets an agent treat a tmpfs like a disk.
-const allowVolatile = "EDGERAFT_VOLATILE_STORAGE=allow"
-
 // A voter restarts under an overlay in memory, as raspi-config sets it up.
 func TestOverlayInMemoryCostsTheVote(t *testing.T) {
 	t.Parallel()
-	c := newFolders(t, 2)
-	a := c.agents[1]
-	a.proc.Kill()
+	c := NewFolders(t, 2)
+	a := c.Agents[1]
+	a.Proc.Kill()
 	mount := func(kind, dir, options string) {
 		if err := syscall.Mount("edgeraft-test", dir, kind, 0, options); err != nil {
 			t.Fatal(err)
@@ -36,13 +33,13 @@ func TestOverlayInMemoryCostsTheVote(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	data := filepath.Join(a.dir, "data")
+	data := filepath.Join(a.Dir, "data")
 	mount("overlay", data, fmt.Sprintf("lowerdir=%s,upperdir=%[2]s/upper,workdir=%[2]s/work", data, memory))
-	a.env = append(a.env, "EDGERAFT_VOLATILE_STORAGE=demote")
-	a.start()
-	c.awaitFindingOnAll("storage_volatile", a.name())
-	lab.Eventually(t, "the device has no vote", 60*time.Second*slowness, func() error {
-		st, err := a.status()
+	a.Env = append(a.Env, "EDGERAFT_VOLATILE_STORAGE=demote")
+	a.Start()
+	c.AwaitFindingOnAll("storage_volatile", a.Name())
+	lab.Eventually(t, "the device has no vote", 60*time.Second*Slowness, func() error {
+		st, err := a.Status()
 		for _, m := range st.Members {
 			if m.Self == (m.Role == "voter") {
 				return fmt.Errorf("%s is a %s", m.Name, m.Role)
@@ -54,51 +51,51 @@ func TestOverlayInMemoryCostsTheVote(t *testing.T) {
 
 // bootWithOverlay stops an agent, and gives it the data directory of a boot with Bullseye's overlay, whose upper
 // layer is missing from the mount table.
-func (a *agent) bootWithOverlay() {
-	a.proc.Kill()
-	data := filepath.Join(a.dir, "data")
+func bootWithOverlay(a *Agent) {
+	a.Proc.Kill()
+	data := filepath.Join(a.Dir, "data")
 	unmount := func() { _ = syscall.Unmount(data, syscall.MNT_DETACH) }
 	unmount()
-	a.t.Cleanup(unmount)
-	shellIn(a.t, a.t.TempDir(), `mkdir m; mount -t tmpfs x m; mkdir m/upper m/work
+	a.T.Cleanup(unmount)
+	ShellIn(a.T, a.T.TempDir(), `mkdir m; mount -t tmpfs x m; mkdir m/upper m/work
 		mount -t overlay -o "lowerdir=`+data+`,upperdir=$PWD/m/upper,workdir=$PWD/m/work" overlay `+data+`; umount -l m`)
-	a.env = append(a.env, "EDGERAFT_VOLATILE_STORAGE=demote")
+	a.Env = append(a.Env, "EDGERAFT_VOLATILE_STORAGE=demote")
 }
 
 func TestNoWriteIsAcknowledgedFromMemory(t *testing.T) {
 	t.Parallel()
-	cluster := newFolders(t, 3)
-	a, b, c := cluster.agents[0], cluster.agents[1], cluster.agents[2]
-	a.must("put", "k", "old")
-	b.proc.Kill()
-	c.bootWithOverlay()
-	c.start()
-	c.awaitFinding("storage_volatile")
-	if _, err := a.cli("", "put", "--timeout", "5s", "lost", "with the power"); err == nil {
+	cluster := NewFolders(t, 3)
+	a, b, c := cluster.Agents[0], cluster.Agents[1], cluster.Agents[2]
+	a.Must("put", "k", "old")
+	b.Proc.Kill()
+	bootWithOverlay(c)
+	c.Start()
+	c.AwaitFinding("storage_volatile")
+	if _, err := a.CLI("", "put", "--timeout", "5s", "lost", "with the power"); err == nil {
 		t.Error("one card and one overlay have acknowledged a write")
 	}
 
-	b.start()
+	b.Start()
 	for _, value := range []string{"first", "second", "third"} {
-		a.awaitCLI("put", "k", value)
-		lab.Eventually(t, "the device is a learner with the "+value+" value", time.Minute*slowness, func() error {
-			st, err := c.status()
+		a.AwaitCLI("put", "k", value)
+		lab.Eventually(t, "the device is a learner with the "+value+" value", time.Minute*Slowness, func() error {
+			st, err := c.Status()
 			if err != nil || slices.ContainsFunc(st.Members, func(m api.Member) bool { return m.Self == (m.Role == "voter") }) {
 				return fmt.Errorf("%+v: %w", st.Members, err)
 			}
-			got, _ := c.cli("", "get", "--stale", "k")
-			return lacking(got, value)
+			got, _ := c.CLI("", "get", "--stale", "k")
+			return Lacking(got, value)
 		})
-		c.bootWithOverlay()
-		c.start()
+		bootWithOverlay(c)
+		c.Start()
 	}
-	c.awaitFinding("storage_volatile")
-	if st, err := a.status(); err != nil || strings.Contains(fmt.Sprint(st.Findings), "copy") {
+	c.AwaitFinding("storage_volatile")
+	if st, err := a.Status(); err != nil || strings.Contains(fmt.Sprint(st.Findings), "copy") {
 		t.Errorf("it is taken for a clone: %+v: %v", st.Findings, err)
 	}
 	var st api.Status
-	lab.Eventually(t, "the agent answers, which starts again after such a boot", time.Minute*slowness, func() (err error) {
-		st, err = c.status()
+	lab.Eventually(t, "the agent answers, which starts again after such a boot", time.Minute*Slowness, func() (err error) {
+		st, err = c.Status()
 		return err
 	})
 	if st.Storage.Card.Kind != "memory" {

@@ -1,12 +1,9 @@
 package integration
 
 import (
-	"fmt"
 	"path/filepath"
 	"testing"
-	"time"
 
-	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/seal"
 )
@@ -17,83 +14,41 @@ func TestALearnerTakesADeadVotersPlace(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 4)
 	key := seal.NewKey()
-	c := &cluster{t: t, net: net}
+	c := &Cluster{T: t, Net: net}
 	for i := range 4 {
-		a := newAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521,10.77.0.4:7521",
+		a := NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521,10.77.0.4:7521",
 			"EDGERAFT_BOOTSTRAP_EXPECT=3", "EDGERAFT_TIMING_HEARTBEAT=100ms", "EDGERAFT_TIMING_ELECTION=500ms", "EDGERAFT_DEAD_AFTER=2s")
-		if err := seal.WriteKeyFile(filepath.Join(a.dir, "cluster.key"), key, false); err != nil {
+		if err := seal.WriteKeyFile(filepath.Join(a.Dir, "cluster.key"), key, false); err != nil {
 			t.Fatal(err)
 		}
-		c.agents = append(c.agents, a)
-		a.start()
+		c.Agents = append(c.Agents, a)
+		a.Start()
 	}
-	c.awaitRoles(c.agents, 3, "", "at first")
-	c.load = startLoad(t, c.agents)
-	defer c.load.end()
+	awaitRoles(c, c.Agents, 3, "", "at first")
+	c.Load = StartLoad(t, c.Agents)
+	defer c.Load.End()
 	for round := range 2 {
-		roles := c.roles(c.agents[0])
-		var learner, victim *agent
-		leader := c.awaitLeader(c.agents)
-		for _, a := range c.agents {
+		roles := rolesOf(c, c.Agents[0])
+		var learner, victim *Agent
+		leader := c.AwaitLeader(c.Agents)
+		for _, a := range c.Agents {
 			switch {
-			case roles[a.name()] == "learner":
+			case roles[a.Name()] == "learner":
 				learner = a
 			case victim == nil && (a == leader) == (round == 0):
 				victim = a // first the leader, and then a follower
 			}
 		}
-		victim.proc.Kill()
-		c.awaitRoles(c.others(victim), 3, victim.name(), "with "+victim.name()+" dead")
-		if roles := c.roles(learner); roles[learner.name()] != "voter" {
-			t.Errorf("round %d: %s has not taken the place of %s: %v", round, learner.name(), victim.name(), roles)
+		victim.Proc.Kill()
+		awaitRoles(c, c.Others(victim), 3, victim.Name(), "with "+victim.Name()+" dead")
+		if roles := rolesOf(c, learner); roles[learner.Name()] != "voter" {
+			t.Errorf("round %d: %s has not taken the place of %s: %v", round, learner.Name(), victim.Name(), roles)
 		}
-		c.awaitProgress(c.others(victim))
-		victim.start()
-		c.awaitProgress(c.agents)
-		c.awaitRoles(c.agents, 3, victim.name(), "with "+victim.name()+" back")
+		c.AwaitProgress(c.Others(victim))
+		victim.Start()
+		c.AwaitProgress(c.Agents)
+		awaitRoles(c, c.Agents, 3, victim.Name(), "with "+victim.Name()+" back")
 	}
-	c.load.end()
-	c.check("at the end")
-}
-
-// roles returns the role of each member as one device sees it.
-func (c *cluster) roles(a *agent) map[string]string {
-	c.t.Helper()
-	var st api.Status
-	lab.Eventually(c.t, a.name()+" tells the roles", 30*time.Second*slowness, func() (err error) {
-		st, err = a.status()
-		return err
-	})
-	roles := map[string]string{}
-	for _, m := range st.Members {
-		roles[m.Name] = m.Role
-	}
-	return roles
-}
-
-// awaitRoles waits until the given devices know the given number of voters, and know that the
-// member none is not a voter.
-func (c *cluster) awaitRoles(on []*agent, voters int, none, when string) {
-	c.t.Helper()
-	for _, a := range on {
-		lab.Eventually(c.t, fmt.Sprintf("%s: %s knows %d voters, and %q is none", when, a.name(), voters, none), 60*time.Second*slowness, func() error {
-			st, err := a.status()
-			if err != nil {
-				return err
-			}
-			n := 0
-			for _, m := range st.Members {
-				if m.Role == "voter" {
-					n++
-				}
-				if m.Role == "voter" && m.Name == none {
-					return fmt.Errorf("%s is a voter", none)
-				}
-			}
-			if n != voters || len(st.Members) != len(c.agents) || st.Cluster.Leader == "" {
-				return fmt.Errorf("members %+v", st.Members)
-			}
-			return nil
-		})
-	}
+	c.Load.End()
+	c.Check("at the end")
 }

@@ -13,19 +13,19 @@ import (
 // absent.
 func foundingTogether(t *testing.T) []whyFault {
 	net := lab.New(t, 3)
-	all := withKey(t, net, 3, append(peersOf(3), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)
+	all := WithKey(t, net, 3, append(PeersOf(3), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)
 	one, two, three := all[0], all[1], all[2]
-	odd := append(two.env[:len(two.env):len(two.env)], "EDGERAFT_BOOTSTRAP_EXPECT=2")
+	odd := append(two.Env[:len(two.Env):len(two.Env)], "EDGERAFT_BOOTSTRAP_EXPECT=2")
 	return []whyFault{
-		{"the others are not there yet", one.start, one, "founding", []string{"1 of 3 devices are there", one.name()}, "edgeraft status   (on the devices that are missing)", nil, nil},
+		{"the others are not there yet", one.Start, one, "founding", []string{"1 of 3 devices are there", one.Name()}, "edgeraft status   (on the devices that are missing)", nil, nil},
 		{"one was told another number", func() {
-			two.env, odd = odd, two.env
-			two.start()
+			two.Env, odd = odd, two.Env
+			two.Start()
 		}, one, "founding", []string{"bootstrap_expect is 3 here and 2 on "}, "edgeraft status", func(string) {
-			two.proc.Terminate(30 * time.Second * slowness)
-			two.env = odd
-			two.start()
-			three.start()
+			two.Proc.Terminate(30 * time.Second * Slowness)
+			two.Env = odd
+			two.Start()
+			three.Start()
 		}, nil},
 	}
 }
@@ -33,127 +33,127 @@ func foundingTogether(t *testing.T) []whyFault {
 // networkFaults starts three members and interrupts the network of some of them.
 func networkFaults(t *testing.T) []whyFault {
 	net := lab.New(t, 3)
-	one, two, three := newAgent(t, net, 1), newAgent(t, net, 2), newAgent(t, net, 3)
-	formOf(t, one, two, three)
+	one, two, three := NewAgent(t, net, 1), NewAgent(t, net, 2), NewAgent(t, net, 3)
+	FormOf(t, one, two, three)
 	return []whyFault{
 		{"it is cut off", func() { net.Isolate(3) }, three, "awaiting_quorum",
 			[]string{"There is no quorum: 2 of 3 voters are needed. device-3 does not hear device-1 and device-2."}, "edgeraft status", func(string) { net.Heal() }, nil},
 		{"it hears nothing, though it is heard", func() { net.Deafen(3, true) }, three, "awaiting_quorum",
 			[]string{"There is no quorum: 2 of 3 voters are needed. device-3 does not hear device-1 and device-2."}, "edgeraft status", func(string) { net.Deafen(3, false) }, nil},
-		{"two of three are off", func() { two.proc.Kill(); three.proc.Kill() }, one, "awaiting_quorum",
-			[]string{"2 of 3 voters are needed. device-1 does not hear device-2 and device-3."}, "edgeraft status", func(string) { two.start(); three.start() }, nil},
+		{"two of three are off", func() { two.Proc.Kill(); three.Proc.Kill() }, one, "awaiting_quorum",
+			[]string{"2 of 3 voters are needed. device-1 does not hear device-2 and device-3."}, "edgeraft status", func(string) { two.Start(); three.Start() }, nil},
 	}
 }
 
 // oneWayOut drops all packets from a member that still receives packets.
 func oneWayOut(t *testing.T) []whyFault {
 	net := lab.New(t, 3)
-	c := newCluster(t, net)
-	formOf(t, c.agents...)
-	leader := c.awaitLeader(c.agents)
-	mute := c.others(leader)[0]
+	c := NewCluster(t, net)
+	FormOf(t, c.Agents...)
+	leader := c.AwaitLeader(c.Agents)
+	mute := c.Others(leader)[0]
 	return []whyFault{
-		{"it is not heard, though it hears", func() { net.Mute(mute.i, true) }, mute, "member_silent",
-			[]string{"No word from " + mute.name() + ".", "It hears the leader, " + leader.name() + ", but its own packets do not arrive there."}, "ping -c 3 ", func(string) { net.Mute(mute.i, false) }, nil},
+		{"it is not heard, though it hears", func() { net.Mute(mute.Number, true) }, mute, "member_silent",
+			[]string{"No word from " + mute.Name() + ".", "It hears the leader, " + leader.Name() + ", but its own packets do not arrive there."}, "ping -c 3 ", func(string) { net.Mute(mute.Number, false) }, nil},
 	}
 }
 
 // wrongKeysAndNames starts devices that cannot join because of a wrong key or a wrong name.
 func wrongKeysAndNames(t *testing.T) []whyFault {
 	net := lab.New(t, 5)
-	one, two, three, four, five := newAgent(t, net, 1), newAgent(t, net, 2), newAgent(t, net, 3), newAgent(t, net, 4), newAgent(t, net, 5)
-	key := formOf(t, one, two)
-	joins := func(a *agent, settings ...string) {
-		a.env = append(a.env, settings...)
-		if _, err := a.cli(key+"\n", "join"); err != nil {
+	one, two, three, four, five := NewAgent(t, net, 1), NewAgent(t, net, 2), NewAgent(t, net, 3), NewAgent(t, net, 4), NewAgent(t, net, 5)
+	key := FormOf(t, one, two)
+	joins := func(a *Agent, settings ...string) {
+		a.Env = append(a.Env, settings...)
+		if _, err := a.CLI(key+"\n", "join"); err != nil {
 			t.Fatal(err)
 		}
-		a.start()
+		a.Start()
 	}
 	return []whyFault{
 		{"another key than the others have", func() {
-			writeFile(t, filepath.Join(three.dir, "cluster.key"), []byte(three.must("keygen")))
-			three.start()
+			writeFile(t, filepath.Join(three.Dir, "cluster.key"), []byte(three.Must("keygen")))
+			three.Start()
 		}, three, "wrong_key", []string{"its invitation may be the wrong one", "10.77.0.", "another invitation"}, "sudo edgeraft join --replace-key ", typed(three, key), nil},
 		{"another name of the cluster", func() { joins(four, "EDGERAFT_CLUSTER=garden") }, four, "wrong_name",
 			[]string{"may be the wrong one", `named "garden"`, "default"}, "sudo nano ", func(string) {
-				four.proc.Terminate(30 * time.Second * slowness)
-				four.env = four.env[:len(four.env)-1]
-				four.start()
+				four.Proc.Terminate(30 * time.Second * Slowness)
+				four.Env = four.Env[:len(four.Env)-1]
+				four.Start()
 			}, nil},
 		{"nobody to be found", func() { joins(five, "EDGERAFT_DISCOVERY=off") }, five, "looking_for_cluster",
 			[]string{`device-5 is looking for the cluster "default".`, "discovery is off"}, "sudo edgeraft doctor", nil, nil},
 		{"a second cluster was founded", func() {
-			five.must("init", "--anyway") // a mistake: the device should have joined
-			five.proc.Terminate(30 * time.Second * slowness)
-			five.env = five.env[:len(five.env)-1]
-			five.start()
-		}, five, "second_cluster", []string{"A second cluster with this name and invitation exists: " + clusterIDOf(t, one)}, "edgeraft join --as-new", typed(five, "", "--yes"), nil},
+			five.Must("init", "--anyway") // a mistake: the device should have joined
+			five.Proc.Terminate(30 * time.Second * Slowness)
+			five.Env = five.Env[:len(five.Env)-1]
+			five.Start()
+		}, five, "second_cluster", []string{"A second cluster with this name and invitation exists: " + ClusterIDOf(t, one)}, "edgeraft join --as-new", typed(five, "", "--yes"), nil},
 	}
 }
 
 // admission starts a cluster that admits only added devices.
 func admission(t *testing.T) []whyFault {
 	net := lab.New(t, 2)
-	one, two := newAgent(t, net, 1, "EDGERAFT_JOIN=manual"), newAgent(t, net, 2)
-	key := formOf(t, one)
+	one, two := NewAgent(t, net, 1, "EDGERAFT_JOIN=manual"), NewAgent(t, net, 2)
+	key := FormOf(t, one)
 	var id string
 	return []whyFault{
 		{"it was not admitted", func() {
-			if _, err := two.cli(key+"\n", "join"); err != nil {
+			if _, err := two.CLI(key+"\n", "join"); err != nil {
 				t.Fatal(err)
 			}
-			two.start()
+			two.Start()
 		}, two, "not_admitted", []string{"The cluster has not admitted device-2."}, "sudo edgeraft members add ", typed(one, ""), nil},
 		{"it was removed", func() {
-			awaitVoters(t, one, two)
-			st, err := two.status()
+			AwaitVoters(t, one, two)
+			st, err := two.Status()
 			if err != nil {
 				t.Fatal(err)
 			}
 			id = st.Node.ID
-			one.must("members", "remove", id)
+			one.Must("members", "remove", id)
 		}, two, "removed", []string{"was removed from its cluster"}, "sudo edgeraft members add ", typed(one, ""), nil},
 	}
 }
 
 // brokerFaults starts two devices that are connected only by a broker.
 func brokerFaults(t *testing.T) []whyFault {
-	if emulated() {
+	if Emulated() {
 		t.Skip("NOT TESTED: says nothing about the machine code")
 	}
 	net := lab.New(t, 3)
-	b := newBroker(t, net, 3, true)
-	b.start()
-	one, two := newAgent(t, net, 1, b.settings("mqtt")...), newAgent(t, net, 2, b.settings("mqtt")...)
-	formOf(t, one, two)
+	b := NewBroker(t, net, 3, true)
+	b.Start()
+	one, two := NewAgent(t, net, 1, b.Settings("mqtt")...), NewAgent(t, net, 2, b.Settings("mqtt")...)
+	FormOf(t, one, two)
 	return []whyFault{
 		{"the broker is down, and a device too", func() {
-			b.proc.Kill()
-			two.proc.Kill()
+			b.Proc.Kill()
+			two.Proc.Kill()
 			awaitSilent(t, one, two) // so that there are two possible causes
 		}, one, "mqtt_connecting",
 			[]string{"There is no connection to the MQTT broker mqtts://10.77.0.3:8883", "refused"}, "sudo edgeraft doctor", nil, nil},
-		{"then only the device is", b.start, one, "awaiting_quorum", []string{"2 of 2 voters are needed. device-1 does not hear device-2."}, "edgeraft status",
-			func(string) { two.start() }, nil},
+		{"then only the device is", b.Start, one, "awaiting_quorum", []string{"2 of 2 voters are needed. device-1 does not hear device-2."}, "edgeraft status",
+			func(string) { two.Start() }, nil},
 		{"the password is wrong", func() {
-			b.write("password", "wrong\n")
-			b.proc.Kill()
-			b.start()
-		}, one, "mqtt_connecting", []string{"not authorized", "mqtt.password_file"}, "sudo edgeraft doctor", func(string) { b.write("password", brokerPassword) }, nil},
+			b.Write("password", "wrong\n")
+			b.Proc.Kill()
+			b.Start()
+		}, one, "mqtt_connecting", []string{"not authorized", "mqtt.password_file"}, "sudo edgeraft doctor", func(string) { b.Write("password", BrokerPassword) }, nil},
 	}
 }
 
 // awaitSilent waits until a device counts the silent device as missing.
-func awaitSilent(t *testing.T, a, silent *agent) {
+func awaitSilent(t *testing.T, a, silent *Agent) {
 	t.Helper()
-	lab.Eventually(t, a.name()+" misses "+silent.name(), 60*time.Second*slowness, func() error {
-		st, err := a.status()
+	lab.Eventually(t, a.Name()+" misses "+silent.Name(), 60*time.Second*Slowness, func() error {
+		st, err := a.Status()
 		if err != nil {
 			return err
 		}
 		for _, m := range st.Members {
-			if m.Name == silent.name() && m.LastContactMS != nil && *m.LastContactMS < 6000 {
+			if m.Name == silent.Name() && m.LastContactMS != nil && *m.LastContactMS < 6000 {
 				return fmt.Errorf("it was heard %d ms ago", *m.LastContactMS)
 			}
 		}
@@ -164,17 +164,17 @@ func awaitSilent(t *testing.T, a, silent *agent) {
 // givenUp recovers a cluster without a device that later returns.
 func givenUp(t *testing.T) []whyFault {
 	net := lab.New(t, 2)
-	one, two := newAgent(t, net, 1), newAgent(t, net, 2)
-	formOf(t, one, two)
+	one, two := NewAgent(t, net, 1), NewAgent(t, net, 2)
+	FormOf(t, one, two)
 	return []whyFault{
 		{"the cluster was recovered without it", func() {
-			old := clusterIDOf(t, one)
-			two.proc.Kill()
-			lab.Eventually(t, "the recovery", 60*time.Second*slowness, func() error {
-				_, err := one.cli("", "recover", "--yes", "--cluster-id", old)
+			old := ClusterIDOf(t, one)
+			two.Proc.Kill()
+			lab.Eventually(t, "the recovery", 60*time.Second*Slowness, func() error {
+				_, err := one.CLI("", "recover", "--yes", "--cluster-id", old)
 				return err
 			})
-			two.start()
+			two.Start()
 		}, two, "recovered_without", []string{"was recovered without device-2."}, "edgeraft join --as-new", typed(two, "", "--yes"), nil},
 	}
 }

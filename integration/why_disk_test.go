@@ -16,23 +16,23 @@ import (
 // fullDisks fills the disks of two of three voters.
 func fullDisks(t *testing.T) []whyFault {
 	net := lab.New(t, 3)
-	c := &cluster{t: t, net: net}
+	c := &Cluster{T: t, Net: net}
 	for i := range 3 {
-		a := newAgent(t, net, i+1, append(peersOf(3), "EDGERAFT_LIMITS_LOG_BYTES=134217728")...)
-		a.smallDisk(48 << 20)
-		c.agents = append(c.agents, a)
+		a := NewAgent(t, net, i+1, append(PeersOf(3), "EDGERAFT_LIMITS_LOG_BYTES=134217728")...)
+		a.SmallDisk(48 << 20)
+		c.Agents = append(c.Agents, a)
 	}
-	c.form()
-	leader := c.awaitLeader(c.agents)
-	full := c.others(leader)
+	c.Form()
+	leader := c.AwaitLeader(c.Agents)
+	full := c.Others(leader)
 	var room []func()
 	fill := func() {
 		for _, a := range full {
-			room = append(room, a.fillDisk())
+			room = append(room, a.FillDisk())
 		}
 		for n := 0; ; n++ {
-			_, err := leader.client.Put(t.Context(), fmt.Sprintf("key/%d", n%50), []byte(strings.Repeat("x", 60_000)), client.PutOptions{})
-			if err != nil && full[0].lacksFinding("disk_full") == nil && full[1].lacksFinding("disk_full") == nil {
+			_, err := leader.Client.Put(t.Context(), fmt.Sprintf("key/%d", n%50), []byte(strings.Repeat("x", 60_000)), client.PutOptions{})
+			if err != nil && lacksFinding(full[0], "disk_full") == nil && lacksFinding(full[1], "disk_full") == nil {
 				return
 			}
 			if n > 1000 {
@@ -43,7 +43,7 @@ func fullDisks(t *testing.T) []whyFault {
 	return []whyFault{
 		{"its disk is full, and another's", fill, full[0], "majority_full", []string{"Nothing can be changed: the disks of device-"}, "df -h ", nil, nil},
 		{"the disks of a majority are full, and another is asked", nil, leader, "majority_full",
-			[]string{"2 of 3 voters must have room", full[0].name(), full[1].name()}, "df -h ", func(string) {
+			[]string{"2 of 3 voters must have room", full[0].Name(), full[1].Name()}, "df -h ", func(string) {
 				for _, empty := range room {
 					empty()
 				}
@@ -57,16 +57,16 @@ func fullDisks(t *testing.T) []whyFault {
 // stuckDisks blocks the writes of two of three voters.
 func stuckDisks(t *testing.T) []whyFault {
 	net := lab.New(t, 3)
-	c := &cluster{t: t, net: net}
-	disks := map[*agent]*powercut.Disk{}
+	c := &Cluster{T: t, Net: net}
+	disks := map[*Agent]*powercut.Disk{}
 	for i := range 3 {
-		a := newAgent(t, net, i+1, peersOf(3)...)
-		disks[a] = lab.Disk(t, filepath.Join(a.dir, "data"))
-		c.agents = append(c.agents, a)
+		a := NewAgent(t, net, i+1, PeersOf(3)...)
+		disks[a] = lab.Disk(t, filepath.Join(a.Dir, "data"))
+		c.Agents = append(c.Agents, a)
 	}
-	c.form()
-	leader := c.awaitLeader(c.agents)
-	stuck := c.others(leader)
+	c.Form()
+	leader := c.AwaitLeader(c.Agents)
+	stuck := c.Others(leader)
 	stick := make(chan struct{})
 	release := sync.OnceFunc(func() { close(stick) })
 	t.Cleanup(release)
@@ -75,13 +75,13 @@ func stuckDisks(t *testing.T) []whyFault {
 			for _, a := range stuck {
 				disks[a].Slow(func() time.Duration { <-stick; return 0 })
 			}
-			net.Start(leader.i, lab.Command{Name: "a write", Args: append(program, "put", "k", "v"), Env: leader.env})
-		}, leader, "majority_stuck", []string{"Nothing can be changed: the disks of ", stuck[0].name(), stuck[1].name()}, "dmesg", nil, nil},
+			net.Start(leader.Number, lab.Command{Name: "a write", Args: append(Program, "put", "k", "v"), Env: leader.Env})
+		}, leader, "majority_stuck", []string{"Nothing can be changed: the disks of ", stuck[0].Name(), stuck[1].Name()}, "dmesg", nil, nil},
 		{"the disk is stuck", func() {
-			stuck[0].awaitFinding("disk_stuck", "The disk of "+stuck[0].name()+" is stuck")
-		}, stuck[0], "majority_stuck", []string{stuck[0].name()}, "dmesg", func(string) {
+			stuck[0].AwaitFinding("disk_stuck", "The disk of "+stuck[0].Name()+" is stuck")
+		}, stuck[0], "majority_stuck", []string{stuck[0].Name()}, "dmesg", func(string) {
 			release()
-			for _, a := range c.agents {
+			for _, a := range c.Agents {
 				awaitWell(t, a, "with disks that go on")
 			}
 		}, nil},

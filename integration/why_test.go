@@ -22,7 +22,7 @@ import (
 type whyFault struct {
 	fault string
 	do    func() // causes the fault; nil: the fault exists already
-	asked *agent
+	asked *Agent
 	code  string
 	says  []string // parts of the first line
 	next  string   // the beginning of the command on the second line
@@ -84,7 +84,7 @@ func (w *whyTally) play(t *testing.T, faults []whyFault) {
 		}
 		first, next := f.await(t)
 		w.named.Add(1)
-		w.agreed.Add(int32(awaitOneTruth(t, f.asked.net, f.fault)))
+		w.agreed.Add(int32(awaitOneTruth(t, f.asked.Net, f.fault)))
 		t.Logf("%s\n\t%s\n\tNext: %s", f.fault, first, next)
 		if f.mend != nil {
 			f.mend(next)
@@ -98,9 +98,9 @@ func (f whyFault) await(t *testing.T) (first, next string) {
 	t.Helper()
 	ask := f.by
 	if ask == nil {
-		ask = f.asked.cli
+		ask = f.asked.CLI
 	}
-	lab.Eventually(t, "why names the cause of: "+f.fault, 60*time.Second*slowness, func() error {
+	lab.Eventually(t, "why names the cause of: "+f.fault, 60*time.Second*Slowness, func() error {
 		out, err := ask("", "why", "--json")
 		var found api.Finding
 		if json.Unmarshal([]byte(out), &found) != nil || found.Code != f.code {
@@ -113,7 +113,7 @@ func (f whyFault) await(t *testing.T) (first, next string) {
 		out, err = ask("", "why")
 		wrong := fmt.Errorf("it says %q (%v), want %q, %q and Next: %s", out, err, f.code, f.says, f.next)
 		var lines []string
-		if lines = strings.Split(out, "\n"); exitCodeOf(err) != code || len(lines) != 3 {
+		if lines = strings.Split(out, "\n"); ExitCodeOf(err) != code || len(lines) != 3 {
 			return wrong
 		}
 		for _, part := range f.says {
@@ -135,11 +135,11 @@ func (f whyFault) await(t *testing.T) (first, next string) {
 // first finding. It returns the number of these devices.
 func awaitOneTruth(t *testing.T, net *lab.Network, fault string) (devices int) {
 	t.Helper()
-	lab.Eventually(t, "all devices say the same of: "+fault, 30*time.Second*slowness, func() error {
+	lab.Eventually(t, "all devices say the same of: "+fault, 30*time.Second*Slowness, func() error {
 		devices = 0
 		said := map[string]string{} // by cluster ID
-		for _, a := range agentsOn(net) {
-			st, err := a.status()
+		for _, a := range AgentsOn(net) {
+			st, err := a.Status()
 			if err != nil || st.Cluster.Leader == "" {
 				continue // the agent is stopped or isolated
 			}
@@ -149,7 +149,7 @@ func awaitOneTruth(t *testing.T, net *lab.Network, fault string) (devices int) {
 				text += " " + st.Findings[0].Code + ": " + st.Findings[0].Text
 			}
 			if other, ok := said[st.Cluster.ID]; ok && other != text {
-				return fmt.Errorf("%s says %q, another device %q", a.name(), text, other)
+				return fmt.Errorf("%s says %q, another device %q", a.Name(), text, other)
 			}
 			said[st.Cluster.ID] = text
 		}
@@ -159,12 +159,12 @@ func awaitOneTruth(t *testing.T, net *lab.Network, fault string) (devices int) {
 }
 
 // awaitWell waits until `edgeraft why` reports a healthy device, with the given words.
-func awaitWell(t *testing.T, a *agent, when string, words ...string) {
+func awaitWell(t *testing.T, a *Agent, when string, words ...string) {
 	t.Helper()
 	// The finding about a second cluster takes the longest: it stays for two minutes after the last
 	// contact.
-	lab.Eventually(t, a.name()+" is well "+when, 3*time.Minute*slowness, func() error {
-		status, err := a.status()
+	lab.Eventually(t, a.Name()+" is well "+when, 3*time.Minute*Slowness, func() error {
+		status, err := a.Status()
 		if err != nil {
 			return err
 		}
@@ -172,7 +172,7 @@ func awaitWell(t *testing.T, a *agent, when string, words ...string) {
 		if len(status.Members) < 3 {
 			verdict = "The cluster works."
 		}
-		out, err := a.cli("", "why")
+		out, err := a.CLI("", "why")
 		for _, word := range append([]string{verdict}, words...) {
 			if err == nil && !strings.Contains(out, word) {
 				err = fmt.Errorf("it does not say %q", word)
@@ -187,19 +187,19 @@ func awaitWell(t *testing.T, a *agent, when string, words ...string) {
 
 // typed runs the recommended command without the remark in brackets. It gives the key on standard
 // input.
-func typed(a *agent, key string, more ...string) func(next string) {
+func typed(a *Agent, key string, more ...string) func(next string) {
 	return func(next string) {
-		a.t.Helper()
+		a.T.Helper()
 		line, _, _ := strings.Cut(next, "   (")
 		words := strings.Fields(strings.TrimPrefix(line, "sudo "))
 		if words[0] != "edgeraft" {
 			if out, err := exec.Command(words[0], words[1:]...).CombinedOutput(); err != nil {
-				a.t.Fatalf("%s: %v: %s", line, err, out)
+				a.T.Fatalf("%s: %v: %s", line, err, out)
 			}
 			return
 		}
-		if _, err := a.cli(key+"\n", append(words[1:], more...)...); err != nil {
-			a.t.Fatal(err)
+		if _, err := a.CLI(key+"\n", append(words[1:], more...)...); err != nil {
+			a.T.Fatal(err)
 		}
 	}
 }
@@ -210,71 +210,71 @@ func typed(a *agent, key string, more ...string) func(next string) {
 func TestPulledPlug(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := &cluster{t: t, net: net}
+	c := &Cluster{T: t, Net: net}
 	alarm, alarms := filepath.Join(t.TempDir(), "alarm"), filepath.Join(t.TempDir(), "alarms")
 	if err := os.WriteFile(alarm, []byte("#!/bin/sh\necho \"$1: $2\" >> "+alarms+"\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1, "EDGERAFT_ON_ALARM="+alarm))
+		c.Agents = append(c.Agents, NewAgent(t, net, i+1, "EDGERAFT_ON_ALARM="+alarm))
 	}
-	formOf(t, c.agents...)
-	for _, a := range c.agents {
+	FormOf(t, c.Agents...)
+	for _, a := range c.Agents {
 		awaitWell(t, a, "with three of three", "Everything is fine. 3 devices")
 	}
-	off := c.others(c.awaitLeader(c.agents))[0]
-	off.proc.Kill()
+	off := c.Others(c.AwaitLeader(c.Agents))[0]
+	off.Proc.Kill()
 	pulled := time.Now()
-	rest := c.others(off)
+	rest := c.Others(off)
 	for _, stage := range []struct {
 		code, says string
 		exit       int
 	}{
-		{"member_silent", "No word from " + off.name() + ".", 0},
-		{"member_missing", off.name() + " has been missing since ", 1},
+		{"member_silent", "No word from " + off.Name() + ".", 0},
+		{"member_missing", off.Name() + " has been missing since ", 1},
 	} {
 		for _, a := range rest {
-			lab.Eventually(t, a.name()+" says "+stage.code, 5*time.Minute*slowness, func() error {
-				st, err := a.status()
+			lab.Eventually(t, a.Name()+" says "+stage.code, 5*time.Minute*Slowness, func() error {
+				st, err := a.Status()
 				if err != nil || len(st.Findings) == 0 || st.Findings[0].Code != stage.code || !strings.Contains(st.Findings[0].Text, stage.says) {
 					return fmt.Errorf("%+v, %v", st.Findings, err)
 				}
 				return nil
 			})
-			t.Logf("%s says %s after %v", a.name(), stage.code, time.Since(pulled).Round(100*time.Millisecond))
-			if _, err := a.cli("", "status"); exitCodeOf(err) != stage.exit {
-				t.Errorf("status on %s: %v, want exit code %d", a.name(), err, stage.exit)
+			t.Logf("%s says %s after %v", a.Name(), stage.code, time.Since(pulled).Round(100*time.Millisecond))
+			if _, err := a.CLI("", "status"); ExitCodeOf(err) != stage.exit {
+				t.Errorf("status on %s: %v, want exit code %d", a.Name(), err, stage.exit)
 			}
-			a.awaitLog("code=" + stage.code)
+			a.AwaitLog("code=" + stage.code)
 			t.Logf("its journal does after %v", time.Since(pulled).Round(100*time.Millisecond))
 		}
 		awaitOneTruth(t, net, stage.code)
 	}
-	lab.Eventually(t, "people are told", 60*time.Second*slowness, func() error {
+	lab.Eventually(t, "people are told", 60*time.Second*Slowness, func() error {
 		_, err := os.Stat(alarms)
 		return err
 	})
-	off.start()
-	for _, a := range c.agents {
+	off.Start()
+	for _, a := range c.Agents {
 		awaitWell(t, a, "with all back")
 	}
-	lab.Eventually(t, "people are told once", 30*time.Second*slowness, func() error {
+	lab.Eventually(t, "people are told once", 30*time.Second*Slowness, func() error {
 		text, _ := os.ReadFile(alarms)
 		begun, over, ok := strings.Cut(string(text), "\nover: ")
-		if said := off.name() + " has been missing since "; !ok || !strings.HasPrefix(begun, "problem: "+said) || !strings.HasPrefix(over, said) || strings.Count(over, "\n") != 1 {
+		if said := off.Name() + " has been missing since "; !ok || !strings.HasPrefix(begun, "problem: "+said) || !strings.HasPrefix(over, said) || strings.Count(over, "\n") != 1 {
 			return fmt.Errorf("the alarms are %q", text)
 		}
 		return nil
 	})
-	off.proc.Terminate(30 * time.Second * slowness) // an intended stop causes no alarm
-	lab.Eventually(t, "it counts as restarting", 30*time.Second*slowness, func() error {
+	off.Proc.Terminate(30 * time.Second * Slowness) // an intended stop causes no alarm
+	lab.Eventually(t, "it counts as restarting", 30*time.Second*Slowness, func() error {
 		for _, a := range rest {
-			st, err := a.status()
-			if err != nil || !slices.ContainsFunc(st.Members, func(m api.Member) bool { return m.Name == off.name() && m.State == api.MemberRestarting }) {
-				return fmt.Errorf("%s: %+v, %v", a.name(), st.Members, err)
+			st, err := a.Status()
+			if err != nil || !slices.ContainsFunc(st.Members, func(m api.Member) bool { return m.Name == off.Name() && m.State == api.MemberRestarting }) {
+				return fmt.Errorf("%s: %+v, %v", a.Name(), st.Members, err)
 			}
 			if st.Answer.Level != api.LevelWait {
-				t.Errorf("%s: %+v", a.name(), st.Answer)
+				t.Errorf("%s: %+v", a.Name(), st.Answer)
 			}
 		}
 		return nil
