@@ -16,12 +16,13 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/client/replicated"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 // connection returns a function that reports whether a connection, which is made now, is still served.
-func connection(a *Agent) (served func() bool) {
+func connection(a *harness.Agent) (served func() bool) {
 	conn, err := net.Dial("unix", a.Client.Socket())
 	if err != nil {
 		a.T.Fatal(err)
@@ -36,7 +37,7 @@ func connection(a *Agent) (served func() bool) {
 
 func TestAccessCommands(t *testing.T) {
 	t.Parallel()
-	a := NewLoneAgent(t)
+	a := harness.NewLoneAgent(t)
 	answersWith(a, "access add pump --read house/", "The agent is off.")
 	a.StartAlone()
 	a.Must("init")
@@ -46,7 +47,7 @@ func TestAccessCommands(t *testing.T) {
 	pump.Fails(strings.Fields("access add pump --propose"), 1, "main socket")
 	a.Fails(strings.Fields("access add pump --read house/*"), 2, "is a pattern")
 	a.Fails(strings.Fields("access add pump --group no-such-group"), 1, "groupadd")
-	a.Fails([]string{"access", "add", "pump", "--config", NewLoneAgent(t).Path("edgeraft.toml")}, 1, "reads its grants from")
+	a.Fails([]string{"access", "add", "pump", "--config", harness.NewLoneAgent(t).Path("edgeraft.toml")}, 1, "reads its grants from")
 
 	changed := connection(pump)
 	unchanged := connection(other)
@@ -58,14 +59,14 @@ func TestAccessCommands(t *testing.T) {
 	answersWith(a, "access list", "--read=house/ --write=house/pump --queue=water --enqueue=mail")
 
 	for _, path := range []string{"s-access/pump", "access/pump.toml"} {
-		ShellIn(t, a.Dir, "chmod o+rwx "+path)
+		harness.ShellIn(t, a.Dir, "chmod o+rwx "+path)
 		a.AwaitFinding("access_failed", path+" has mode")
 		grant(a, "pump", "")
 	}
-	ShellIn(t, a.Dir, "chmod 600 s-access/pump/edgeraft.sock")
+	harness.ShellIn(t, a.Dir, "chmod 600 s-access/pump/edgeraft.sock")
 	a.AwaitFinding("access_failed", "its mode was changed")
 	grant(a, "pump", "")
-	ShellIn(t, a.Dir, "echo propose=true >>access/pump.toml")
+	harness.ShellIn(t, a.Dir, "echo propose=true >>access/pump.toml")
 	a.AwaitFinding("access_failed", "has changed")
 	answersWith(a, "access list", "still has the rights")
 
@@ -127,7 +128,7 @@ func TestAccessForUnchangedPrograms(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "python3", "python3")
 	const release = "96b4109"
-	a := NewLoneAgent(t)
+	a := harness.NewLoneAgent(t)
 	a.StartAlone()
 	a.Must("init")
 	a.Must("put", "alarm/code", "1234")
@@ -182,7 +183,7 @@ func TestAccessForUnchangedPrograms(t *testing.T) {
 // Each waiter has a client, and so a connection, of its own. There are more of them than a limited socket accepts.
 func TestAccessKeepsLockBesideWaiters(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	pump := grant(a, "pump", "--lock pump --lock busy --write house/")
 	long := client.AcquireOptions{TTL: 5 * time.Minute}
 	held, err := pump.Client.AcquireLock(t.Context(), "pump", long)
@@ -232,7 +233,7 @@ for item in edgeraft.connect().watch("garden/"):
 func TestAccessChangeRenewsMirrors(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "python3", "python3")
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	a.Must("put", "garden/bed", "wet")
 	a.Must("put", "garden/pond", "full")
 	gardener := grant(a, "gardener", "--read garden/bed")
@@ -272,10 +273,10 @@ func TestAccessChangeRenewsMirrors(t *testing.T) {
 func TestAccessNamesTheGroupOfItsGrant(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "python3", "python3")
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	pump := grant(a, "pump", "--group 4711 --read house/")
 	for change, text := range map[string]string{"chmod 700": "keeps the group 4711 out", "chgrp 4712": "instead of 4711"} {
-		ShellIn(t, a.Dir, change+" s-access/pump")
+		harness.ShellIn(t, a.Dir, change+" s-access/pump")
 		a.AwaitFinding("access_failed", text)
 		grant(a, "pump", "")
 	}

@@ -8,11 +8,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 // awaitStoredAddresses waits until a device has stored an address of each other device.
-func awaitStoredAddresses(c *Cluster, a *Agent, part string) {
+func awaitStoredAddresses(c *harness.Cluster, a *harness.Agent, part string) {
 	c.T.Helper()
 	lab.Eventually(c.T, a.Name()+" keeps "+part, 30*time.Second, func() error {
 		text, err := os.ReadFile(filepath.Join(a.Dir, "data", "addresses"))
@@ -24,7 +25,7 @@ func awaitStoredAddresses(c *Cluster, a *Agent, part string) {
 }
 
 // awaitHeardAt waits until each device has heard every other device at an address with this prefix.
-func awaitHeardAt(c *Cluster, prefix string) {
+func awaitHeardAt(c *harness.Cluster, prefix string) {
 	c.T.Helper()
 	for _, a := range c.Agents {
 		lab.Eventually(c.T, a.Name()+" knows where all others are", 60*time.Second, func() error {
@@ -55,9 +56,9 @@ func TestAddressesChange(t *testing.T) {
 	}
 	net.NoIPv6() // the link-local IPv6 addresses would not change
 	hosts(77)
-	c := NewCluster(t, net, "EDGERAFT_PEERS=pi1.lan:7521")
+	c := harness.NewCluster(t, net, "EDGERAFT_PEERS=pi1.lan:7521")
 	c.Form()
-	c.Load = StartLoad(t, c.Agents)
+	c.Load = harness.StartLoad(t, c.Agents)
 	awaitContact(c, "at first")
 
 	renumber(80)
@@ -103,15 +104,15 @@ func TestAddressesChange(t *testing.T) {
 // stored addresses. A link-local address is valid only with its zone.
 func TestLinkLocalOnly(t *testing.T) {
 	t.Parallel()
-	NeedMulticast(t)
+	harness.NeedMulticast(t)
 	net := lab.New(t, 3)
-	c := &Cluster{T: t, Net: net}
+	c := &harness.Cluster{T: t, Net: net}
 	for i := range 3 {
 		net.Renumber(i + 1)
-		c.Agents = append(c.Agents, NewAgent(t, net, i+1))
+		c.Agents = append(c.Agents, harness.NewAgent(t, net, i+1))
 	}
 	c.Form()
-	c.Load = StartLoad(t, c.Agents)
+	c.Load = harness.StartLoad(t, c.Agents)
 	awaitContact(c, "link-local only")
 	net.Multicast(false)
 	for _, a := range c.Agents {
@@ -137,12 +138,12 @@ func TestLinkLocalOnly(t *testing.T) {
 // Devices on two networks use the second network when the first fails.
 func TestTwoInterfaces(t *testing.T) {
 	t.Parallel()
-	NeedMulticast(t)
+	harness.NeedMulticast(t)
 	net := lab.New(t, 3)
 	net.Second()
-	c := NewCluster(t, net)
+	c := harness.NewCluster(t, net)
 	c.Form()
-	c.Load = StartLoad(t, c.Agents)
+	c.Load = harness.StartLoad(t, c.Agents)
 	awaitContact(c, "two networks")
 	for i := range 3 {
 		net.Link(i+1, "eth0", false)
@@ -159,11 +160,11 @@ func TestTwoInterfaces(t *testing.T) {
 // Devices that first hear each other at link-local addresses change to routable addresses later.
 func TestLinkLocalAddressesAreLeft(t *testing.T) {
 	t.Parallel()
-	NeedMulticast(t)
+	harness.NeedMulticast(t)
 	net := lab.New(t, 3)
-	c := &Cluster{T: t, Net: net}
+	c := &harness.Cluster{T: t, Net: net}
 	for i := range 3 {
-		c.Agents = append(c.Agents, NewAgent(t, net, i+1, "EDGERAFT_PEERS=169.254.7.1:7521,169.254.7.2:7521,169.254.7.3:7521"))
+		c.Agents = append(c.Agents, harness.NewAgent(t, net, i+1, "EDGERAFT_PEERS=169.254.7.1:7521,169.254.7.2:7521,169.254.7.3:7521"))
 		net.Renumber(i+1, fmt.Sprintf("169.254.7.%d/16", i+1)) // as without a DHCP server
 	}
 	c.Form()

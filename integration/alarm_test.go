@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -16,11 +17,11 @@ import (
 func TestAlarmsWithoutMajority(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := &Cluster{T: t, Net: net}
-	alarms := map[*Agent]string{}
+	c := &harness.Cluster{T: t, Net: net}
+	alarms := map[*harness.Agent]string{}
 	online := filepath.Join(t.TempDir(), "online")
 	for i := range 3 {
-		usesCLI := strings.Join(Program, " ") + " list --stale >/dev/null || exit\n"
+		usesCLI := strings.Join(harness.Program, " ") + " list --stale >/dev/null || exit\n"
 		program, told := filepath.Join(t.TempDir(), "alarm"), filepath.Join(t.TempDir(), "told")
 		if i == 2 {
 			usesCLI += "[ -e " + online + " ] || exit 7\n"
@@ -28,15 +29,15 @@ func TestAlarmsWithoutMajority(t *testing.T) {
 		if err := os.WriteFile(program, []byte("#!/bin/sh\n"+usesCLI+"echo \"$1 $EDGERAFT_CODE\" >> "+told+"\n"), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		a := NewAgent(t, net, i+1, "EDGERAFT_ON_ALARM="+program)
+		a := harness.NewAgent(t, net, i+1, "EDGERAFT_ON_ALARM="+program)
 		c.Agents, alarms[a] = append(c.Agents, a), told
 	}
-	FormOf(t, c.Agents...)
+	harness.FormOf(t, c.Agents...)
 	c.AwaitLeader(c.Agents)
 	await := func(want string) {
 		t.Helper()
 		for _, a := range c.Agents[:2] {
-			lab.Eventually(t, a.Name()+" tells "+want, 4*time.Minute*Slowness, func() error {
+			lab.Eventually(t, a.Name()+" tells "+want, 4*time.Minute*harness.Slowness, func() error {
 				text, _ := os.ReadFile(alarms[a])
 				if got := strings.Join(strings.Fields(string(text)), " "); got != want {
 					return fmt.Errorf("it told %q", got)
@@ -65,7 +66,7 @@ func TestAWaitingAlarmOutlastsItsLeader(t *testing.T) {
 	t.Parallel()
 	alarms := newAlarmLog(t)
 	alarms.refuse()
-	c := NewCluster(t, lab.New(t, 3), alarms.setting())
+	c := harness.NewCluster(t, lab.New(t, 3), alarms.setting())
 	c.Form()
 	first := c.AwaitLeader(c.Agents)
 	first.AwaitCLI("queue", "put", "--attempts", "1", "door", "x")

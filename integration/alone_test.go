@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -15,7 +16,7 @@ import (
 func TestADeviceThatStartsAloneHasItsLastState(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := NewCluster(t, net)
+	c := harness.NewCluster(t, net)
 	c.Form()
 	leader := c.AwaitLeader(c.Agents)
 	b := c.Others(leader)[0]

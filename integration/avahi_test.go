@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -24,11 +25,11 @@ assert socket.inet_aton(sys.argv[1]) in s.recv(9000)
 // Devices on hosts with avahi find each other, although avahi also answers mDNS there.
 func TestBesideAvahi(t *testing.T) {
 	t.Parallel()
-	NeedMulticast(t)
+	harness.NeedMulticast(t)
 	lab.NeedCommand(t, "avahi-daemon", "avahi-daemon")
 	lab.NeedCommand(t, "dbus-daemon", "dbus")
 	net := lab.New(t, 3)
-	c := NewCluster(t, net)
+	c := harness.NewCluster(t, net)
 	for i := 1; i <= 2; i++ { // two of the three hosts run avahi
 		// A private process namespace, so that D-Bus ends with the daemon.
 		daemon := net.Start(i, lab.Command{Name: "avahi",
@@ -41,7 +42,7 @@ func TestBesideAvahi(t *testing.T) {
 		})
 	}
 	c.Form()
-	c.Load = StartLoad(t, c.Agents)
+	c.Load = harness.StartLoad(t, c.Agents)
 	awaitContact(c, "beside avahi")
 	lab.Eventually(t, "avahi still answers unicast queries", 30*time.Second, func() error {
 		return exec.Command("ip", "netns", "exec", net.Namespace(3), "python3", "-c", askAvahi, net.Addr(1)).Run()

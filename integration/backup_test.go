@@ -14,6 +14,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -22,7 +23,7 @@ import (
 func TestBackupAndRestore(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 4)
-	c := &Cluster{T: t, Net: net, Agents: []*Agent{NewAgent(t, net, 1), NewAgent(t, net, 2), NewAgent(t, net, 3)}}
+	c := &harness.Cluster{T: t, Net: net, Agents: []*harness.Agent{harness.NewAgent(t, net, 1), harness.NewAgent(t, net, 2), harness.NewAgent(t, net, 3)}}
 	c.Form()
 	one, two, three := c.Agents[0], c.Agents[1], c.Agents[2]
 	const values = 275 // of 60 KB: nearly 16 MiB
@@ -37,7 +38,7 @@ func TestBackupAndRestore(t *testing.T) {
 		t.Fatalf("%v, %v", info, err)
 	}
 	t.Logf("saved %d bytes in %v", info.Size(), time.Since(began))
-	if _, err := two.CLI("", "backup", file); ExitCodeOf(err) != 1 || !strings.Contains(err.Error(), "--overwrite") {
+	if _, err := two.CLI("", "backup", file); harness.ExitCodeOf(err) != 1 || !strings.Contains(err.Error(), "--overwrite") {
 		t.Errorf("a second backup into the same file: %v", err)
 	}
 	two.MustDecide(t, "backup", "--overwrite", file)
@@ -70,16 +71,16 @@ func TestBackupAndRestore(t *testing.T) {
 	if got, err := stateOf(t, one); err != nil || got != want {
 		t.Errorf("a repeated change was made once more: %v", err)
 	}
-	one.Proc.Terminate(30 * time.Second * Slowness)
+	one.Proc.Terminate(30 * time.Second * harness.Slowness)
 	one.Start() // from its own disk
 	if got, err := stateOf(t, one); err != nil || got != want {
 		t.Errorf("after a restart device-1 has another state: %v", err)
 	}
-	restoreElsewhere(t, NewAgent(t, net, 4), file, values+2)
+	restoreElsewhere(t, harness.NewAgent(t, net, 4), file, values+2)
 }
 
 // checkRefusals checks that damaged and foreign files are refused.
-func checkRefusals(t *testing.T, a *Agent, file string) {
+func checkRefusals(t *testing.T, a *harness.Agent, file string) {
 	t.Helper()
 	before, err := stateOf(t, a)
 	if err != nil {
@@ -99,21 +100,21 @@ func checkRefusals(t *testing.T, a *Agent, file string) {
 		if err := os.WriteFile(bad, data, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := a.CLI("", "restore", "--yes", bad); ExitCodeOf(err) != 1 {
+		if _, err := a.CLI("", "restore", "--yes", bad); harness.ExitCodeOf(err) != 1 {
 			t.Errorf("%s: %v", name, err)
 		}
-		if _, err := a.CLI("", "restore", "--check", bad); ExitCodeOf(err) != 1 {
+		if _, err := a.CLI("", "restore", "--check", bad); harness.ExitCodeOf(err) != 1 {
 			t.Errorf("%s: check says %v", name, err)
 		}
 	}
 	// The client does not check the file, so the agent has to.
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute*Slowness)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute*harness.Slowness)
 	defer cancel()
 	for name, data := range map[string][]byte{
 		"flipped": flipped, "two in one": append(bytes.Clone(good), good...), "a newer format": bytes.Replace(good, []byte("backup 1\n"), []byte("backup 2\n"), 1),
 	} {
 		var answer *client.Error
-		err := UntilDecided(t, func() error {
+		err := harness.UntilDecided(t, func() error {
 			_, err := a.Client.Restore(ctx, bytes.NewReader(data), int64(len(data)))
 			return err
 		})
@@ -121,7 +122,7 @@ func checkRefusals(t *testing.T, a *Agent, file string) {
 			t.Errorf("the agent took one that is %s: %v", name, err)
 		}
 	}
-	if _, err := a.CLI("", "restore", file); ExitCodeOf(err) != 2 {
+	if _, err := a.CLI("", "restore", file); harness.ExitCodeOf(err) != 2 {
 		t.Errorf("without a terminal and --yes: %v", err)
 	}
 	a.MustDecide(t, "restore", "--check", file)
@@ -131,11 +132,11 @@ func checkRefusals(t *testing.T, a *Agent, file string) {
 }
 
 // restoreElsewhere founds another cluster on a device and restores the backup there.
-func restoreElsewhere(t *testing.T, a *Agent, file string, keys int) {
+func restoreElsewhere(t *testing.T, a *harness.Agent, file string, keys int) {
 	t.Helper()
 	a.Env = append(a.Env, "EDGERAFT_CLUSTER=elsewhere")
 	a.Start()
-	if _, err := a.CLI("", "restore", file); ExitCodeOf(err) != 1 || !strings.Contains(err.Error(), "edgeraft init") {
+	if _, err := a.CLI("", "restore", file); harness.ExitCodeOf(err) != 1 || !strings.Contains(err.Error(), "edgeraft init") {
 		t.Errorf("without a cluster: %v", err)
 	}
 	a.Must("init")

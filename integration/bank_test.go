@@ -12,12 +12,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 // branch is a device with its card and its bank program.
 type branch struct {
-	*Agent
+	*harness.Agent
 	card      *lab.Card
 	teller    *teller
 	customers sync.WaitGroup
@@ -26,7 +27,7 @@ type branch struct {
 
 // bank is the example on three devices, and what its customers were told.
 type bank struct {
-	*Cluster
+	*harness.Cluster
 	branches []*branch
 	script   string
 	credit   int // what a deposit adds to its account
@@ -38,7 +39,7 @@ type bank struct {
 	unsure   map[string]bool // the accounts whose last deposit had no answer
 }
 
-func newBank(c *Cluster) *bank {
+func newBank(c *harness.Cluster) *bank {
 	b := &bank{Cluster: c, script: firstBank, credit: depositAmount, balances: map[string]int{}, unsure: map[string]bool{}}
 	for _, a := range c.Agents {
 		br := &branch{Agent: a, card: lab.NewCard(c.T, c.T.TempDir(), 256)}
@@ -106,7 +107,7 @@ func (b *bank) awaitDeposits(on ...*branch) {
 		goals = append(goals, br.acked.Load()+more)
 	}
 	for i, br := range on {
-		lab.Eventually(b.T, "more deposits on "+br.Name(), 90*time.Second*Slowness, func() error {
+		lab.Eventually(b.T, "more deposits on "+br.Name(), 90*time.Second*harness.Slowness, func() error {
 			if missing := goals[i] - br.acked.Load(); missing > 0 {
 				return fmt.Errorf("%d are missing", missing)
 			}
@@ -154,7 +155,7 @@ func (b *bank) replace(br, helper *branch) {
 
 func (b *bank) balance(br *branch, account string) (balance int) {
 	b.T.Helper()
-	lab.Eventually(b.T, "a balance on "+br.Name(), 90*time.Second*Slowness, func() error {
+	lab.Eventually(b.T, "a balance on "+br.Name(), 90*time.Second*harness.Slowness, func() error {
 		answer, err := br.teller.ask("balance " + account)
 		if err == nil {
 			balance, err = strconv.Atoi(answer)
@@ -262,18 +263,18 @@ func (b *bank) survive() {
 // The bank of the examples has every acknowledged deposit once, on each device.
 func TestBankExample(t *testing.T) {
 	t.Parallel()
-	if Emulated() {
+	if harness.Emulated() {
 		t.Skip("not a matter of the processor")
 	}
 	lab.NeedCommand(t, "python3", "python3")
 	t.Run("UDP", func(t *testing.T) {
 		t.Parallel()
 		net := lab.New(t, 3)
-		newBank(&Cluster{T: t, Net: net, Agents: []*Agent{NewAgent(t, net, 1), NewAgent(t, net, 2), NewAgent(t, net, 3)}}).survive()
+		newBank(&harness.Cluster{T: t, Net: net, Agents: []*harness.Agent{harness.NewAgent(t, net, 1), harness.NewAgent(t, net, 2), harness.NewAgent(t, net, 3)}}).survive()
 	})
 	t.Run("Mosquitto", func(t *testing.T) {
 		t.Parallel()
-		c, _ := ThroughBroker(t, false)
+		c, _ := harness.ThroughBroker(t, false)
 		newBank(c).survive()
 	})
 }

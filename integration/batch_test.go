@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -39,7 +40,7 @@ func followReadings(t *testing.T, output *os.File) *atomic.Int64 {
 }
 
 // startLogger sends the readings in thirds, so that each fault meets a stream on a machine of any speed.
-func startLogger(a *Agent) (logger *lab.Process, nextThird func()) {
+func startLogger(a *harness.Agent) (logger *lab.Process, nextThird func()) {
 	fifo := a.Path("readings")
 	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
 		a.T.Fatal(err)
@@ -66,7 +67,7 @@ func startLogger(a *Agent) (logger *lab.Process, nextThird func()) {
 
 func TestReadingsArriveInOrder(t *testing.T) {
 	t.Parallel()
-	c := ReleasedCluster(t, "")
+	c := harness.ReleasedCluster(t, "")
 	leader := c.AwaitLeader(c.Agents)
 	sensor, office := c.Others(leader)[0], c.Others(leader)[1]
 	output, printed, err := os.Pipe()
@@ -76,7 +77,7 @@ func TestReadingsArriveInOrder(t *testing.T) {
 	t.Cleanup(func() { printed.Close() })
 	arrived := followReadings(t, output)
 	awaitShare := func(percent int64) {
-		lab.Eventually(t, fmt.Sprint(percent, " % have arrived"), 15*time.Minute*Slowness, func() error {
+		lab.Eventually(t, fmt.Sprint(percent, " % have arrived"), 15*time.Minute*harness.Slowness, func() error {
 			if n := arrived.Load(); n < *readings*percent/100 && !t.Failed() {
 				return fmt.Errorf("%d have", n)
 			}
@@ -104,14 +105,14 @@ func TestReadingsArriveInOrder(t *testing.T) {
 
 	awaitShare(100)
 	awaitQueue(leader, api.Queue{})
-	if err := logger.Wait(time.Minute * Slowness); err != nil || Lacking(logger.Log(), fmt.Sprintln(*readings)) != nil {
+	if err := logger.Wait(time.Minute * harness.Slowness); err != nil || harness.Lacking(logger.Log(), fmt.Sprintln(*readings)) != nil {
 		t.Errorf("the logger ended with %v", err)
 	}
 }
 
 func TestBadJobInABatch(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	sendsLines(a, "1\r\nbad\n\xff\n", "queue", "put", "--attempts", "2", testQueue)
 	worker := work(a, `jobs=$(cat); case $jobs in *bad*) exit 7;; esac; echo "$EDGERAFT_QUEUE $jobs"`, "--batch", "10")
 	awaitOutput(t, worker, "the batch of jobs")
@@ -129,7 +130,7 @@ func TestBadJobInABatch(t *testing.T) {
 
 func TestReleasedWatchResumesAmongBatches(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	first := a.Must("propose", "0")
 	shown := a.Path("shown")
 	released := []string{"sh", "-c", `exec "$@" >"$0"`, shown, lab.ReleaseBinary(t, lab.SixthRelease), "watch", "--json", "--from", first}
@@ -138,7 +139,7 @@ func TestReleasedWatchResumesAmongBatches(t *testing.T) {
 	for range 2 {
 		sendsLines(a, numbers(1, 2500), "propose")
 		want += numbers(1, 2500)
-		lab.Eventually(t, "the watch shows each command once", time.Minute*Slowness, func() error {
+		lab.Eventually(t, "the watch shows each command once", time.Minute*harness.Slowness, func() error {
 			lines, err := os.ReadFile(shown)
 			var got strings.Builder
 			for line := range strings.Lines(string(lines)) {
@@ -177,7 +178,7 @@ func TestBridgePublishesLinesOneByOne(t *testing.T) {
 // TestShortJobsBringASnapshot keeps a restart short, because the agent answers only after its replay.
 func TestShortJobsBringASnapshot(t *testing.T) {
 	t.Parallel()
-	a := NewLoneAgent(t, "EDGERAFT_LIMITS_LOG_BYTES=1048576")
+	a := harness.NewLoneAgent(t, "EDGERAFT_LIMITS_LOG_BYTES=1048576")
 	a.Must("init")
 	a.StartAlone()
 	sendsLines(a, strings.Repeat("1\n", 5000), "queue", "put", testQueue) // far less than a quarter of the log

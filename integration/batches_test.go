@@ -3,6 +3,7 @@ package integration
 import (
 	"testing"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -11,8 +12,8 @@ func TestDoctorFindsLostBatches(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
 	net.LoseBatches(3)
-	c := &Cluster{T: t, Net: net, Agents: []*Agent{NewAgent(t, net, 1), NewAgent(t, net, 2, "EDGERAFT_UDP_BATCHES=false"), NewAgent(t, net, 3)}}
-	FormOf(t, c.Agents...)
+	c := &harness.Cluster{T: t, Net: net, Agents: []*harness.Agent{harness.NewAgent(t, net, 1), harness.NewAgent(t, net, 2, "EDGERAFT_UDP_BATCHES=false"), harness.NewAgent(t, net, 3)}}
+	harness.FormOf(t, c.Agents...)
 	reports := doctors(c)
 	reports[0].Must(t, "members", "warning", "not to a batch")
 	reports[0].Must(t, "members", "ok", c.Agents[1].Name())

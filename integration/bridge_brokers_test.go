@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -24,11 +25,11 @@ func houseKeys(n int) map[string]string {
 }
 
 // awaitComparison waits until the bridge has compared all topics with the keys once more, and so has cleared a new one.
-func (b *bridged) awaitComparison(cleared *Collector) {
+func (b *bridged) awaitComparison(cleared *harness.Collector) {
 	b.T.Helper()
 	before := len(cleared.Lines())
 	b.publish("kv/stray/next", "x") // a listing would find a retained one, and rightly lead to the next listing
-	lab.Eventually(b.T, "the bridge clears a topic", 60*time.Second*Slowness, func() error {
+	lab.Eventually(b.T, "the bridge clears a topic", 60*time.Second*harness.Slowness, func() error {
 		if got := cleared.Lines()[before:]; !slices.ContainsFunc(got, func(line string) bool { return strings.HasPrefix(line, "0") }) {
 			return fmt.Errorf("the lengths and payloads are %q", got)
 		}
@@ -38,7 +39,7 @@ func (b *bridged) awaitComparison(cleared *Collector) {
 
 // mustBecomeQuiet checks that the bridge has kept its connection, and has no finding. It waits for a comparison that
 // publishes no value and lists nothing.
-func (b *bridged) mustBecomeQuiet(a *Agent, proxy *laxProxy) laxCounts {
+func (b *bridged) mustBecomeQuiet(a *harness.Agent, proxy *laxProxy) laxCounts {
 	b.T.Helper()
 	cleared := b.subscribe("kv/stray/next", "-F", "%l %p")
 	var before, after laxCounts
@@ -145,7 +146,7 @@ func TestBridgeCorrectsALateWill(t *testing.T) {
 	state := b.subscribe("bridge")
 	const wills = 20 // more than the refresh of the state corrects in the time
 	sent := 0
-	lab.Eventually(t, "each will is corrected", 60*time.Second*Slowness, func() error {
+	lab.Eventually(t, "each will is corrected", 60*time.Second*harness.Slowness, func() error {
 		if strings.Count(state.String(), "offline\nonline") < sent {
 			return fmt.Errorf("the states are %q", state.String())
 		}
@@ -200,7 +201,7 @@ func (b *bridged) startEjabberd() {
 		},
 	})
 	try := append([]string{"netns", "exec", b.Net.Namespace(b.broker.Number), "mosquitto_pub", "-t", "anything", "-n"}, b.broker.Login...)
-	lab.Eventually(b.T, "ejabberd answers", 3*time.Minute*Slowness, func() error { return exec.Command("ip", try...).Run() })
+	lab.Eventually(b.T, "ejabberd answers", 3*time.Minute*harness.Slowness, func() error { return exec.Command("ip", try...).Run() })
 }
 
 // Raft, Home Assistant and the bridge use a broker that shares no code with Mosquitto, through a failover.
@@ -214,7 +215,7 @@ func TestBridgeAtEjabberd(t *testing.T) {
 		a.Env = append(a.Env, "EDGERAFT_MQTT_USER=edgeraft", "EDGERAFT_MQTT_PASSWORD_FILE="+b.broker.Path("password"),
 			"EDGERAFT_HOME_ASSISTANT=mqtt://"+b.Net.Addr(b.broker.Number))
 	}
-	FormOf(t, b.Agents...)
+	harness.FormOf(t, b.Agents...)
 	first := b.awaitOnline(b.Agents)
 	commands := b.subscribe("commands")
 	keys := houseKeys(100)

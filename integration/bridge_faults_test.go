@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
@@ -18,16 +19,16 @@ import (
 const redJS = "/opt/edgeraft-tests/node-red/node_modules/node-red/red.js"
 
 // startNodeRED runs the flow of docs/programs/bridge.md, and returns its output.
-func (b *bridged) startNodeRED() *Collector {
+func (b *bridged) startNodeRED() *harness.Collector {
 	b.T.Helper()
 	if _, err := os.Stat(redJS); err != nil {
 		testenv.Skip(b.T, "Node-RED is not installed; run scripts/test-deps.sh")
 	}
 	b.broker.Write("flows.json", b.fromPage("json", 0))
-	var out Collector
+	var out harness.Collector
 	b.Net.Start(b.broker.Number, lab.Command{Name: "Node-RED", Args: []string{"node", redJS, "--userDir", b.broker.Dir, "flows.json"}, Stdout: &out})
 	// Node-RED reads thousands of files at its start, which can take over a minute beside the other tests.
-	lab.Eventually(b.T, "Node-RED starts", 5*time.Minute*Slowness, func() error { return Lacking(out.String(), "Started flows") })
+	lab.Eventually(b.T, "Node-RED starts", 5*time.Minute*harness.Slowness, func() error { return harness.Lacking(out.String(), "Started flows") })
 	b.awaitLine(&out, "Connected to broker")
 	return &out
 }
@@ -81,7 +82,7 @@ func TestBridgeOutlivesItsDevice(t *testing.T) {
 func TestBridgeRepairsTheTopics(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 1)
-	AppendTo(t, b.broker.Path("conf"), "max_queued_messages 5000\npersistence true\npersistence_location "+b.broker.Dir+"/\n")
+	harness.AppendTo(t, b.broker.Path("conf"), "max_queued_messages 5000\npersistence true\npersistence_location "+b.broker.Dir+"/\n")
 	a := b.start()
 	keys := map[string]string{}
 	for i := range 3000 {
@@ -119,9 +120,9 @@ func TestBridgeFollowsItsBroker(t *testing.T) {
 	const address = "10.77.0.50"
 	b := newBridged(t, 3, "EDGERAFT_BRIDGE_BROKER=mqtt://"+address)
 	b.broker.Host = address
-	FormOf(t, b.Agents...)
+	harness.FormOf(t, b.Agents...)
 	leader := b.AwaitLeader(b.Agents)
-	runBroker := func(a *Agent) *lab.Process {
+	runBroker := func(a *harness.Agent) *lab.Process {
 		args := a.CommandLine("lock", "--ip", address+"/24", "mosquitto", "--", "mosquitto", "-c", b.broker.Path("conf"))
 		return b.Net.Start(a.Number, lab.Command{Name: "the broker on " + a.Name(), Args: args, Env: a.Env})
 	}
@@ -145,7 +146,7 @@ func TestBridgeMovesToADeviceThatReachesTheBroker(t *testing.T) {
 	b := newBridged(t, 3)
 	first := b.start()
 	rest := b.Others(first)
-	for _, a := range []*Agent{rest[0], first} {
+	for _, a := range []*harness.Agent{rest[0], first} {
 		b.run("", "ip", "route", "add", "blackhole", b.Net.Addr(a.Number))
 	}
 	first.Must("put", "house/pump", "ON")
@@ -158,7 +159,7 @@ func TestBridgeReportsALaterRefusal(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 1, "EDGERAFT_BRIDGE_WRITE=house/,garden/")
 	b.broker.Write("acl", "topic readwrite #\n")
-	AppendTo(t, b.broker.Path("conf"), "acl_file "+b.broker.Path("acl")+"\n")
+	harness.AppendTo(t, b.broker.Path("conf"), "acl_file "+b.broker.Path("acl")+"\n")
 	a := b.start()
 	acl := "topic write #\n"
 	for _, readable := range []string{"bridge/#", "kv/#", "set/house/#", "delete/#", "propose"} {
@@ -188,14 +189,14 @@ func TestBridgeReportsRefusals(t *testing.T) {
 			t.Parallel()
 			b := newBridged(t, 1)
 			a := b.Agents[0]
-			FormOf(t, a)
+			harness.FormOf(t, a)
 			value := strings.Repeat("x", 2000)
 			a.Must("put", "house/pump", value)
 			if c.acl != "" {
 				b.broker.Write("acl", others+c.acl)
 				c.conf = "acl_file " + b.broker.Path("acl") + "\n"
 			}
-			AppendTo(t, b.broker.Path("conf"), c.conf)
+			harness.AppendTo(t, b.broker.Path("conf"), c.conf)
 			b.broker.Start()
 			a.AwaitFinding("bridge_failed", c.want)
 
@@ -220,9 +221,9 @@ func TestBridgeReportsAHiddenPrefixWithoutKeys(t *testing.T) {
 				acl += "topic read " + below + readable + "\n"
 			}
 			b.broker.Write("acl", acl)
-			AppendTo(t, b.broker.Path("conf"), "acl_file "+b.broker.Path("acl")+"\n")
+			harness.AppendTo(t, b.broker.Path("conf"), "acl_file "+b.broker.Path("acl")+"\n")
 			a := b.Agents[0]
-			FormOf(t, a)
+			harness.FormOf(t, a)
 			for key, value := range keys {
 				a.Must("put", key, value)
 			}
@@ -262,8 +263,8 @@ func TestOfflineBridgeSaysWhy(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 1)
 	a := b.Agents[0]
-	FormOf(t, a)
-	lab.Eventually(t, "status gives the reason", 60*time.Second*Slowness, func() error {
+	harness.FormOf(t, a)
+	lab.Eventually(t, "status gives the reason", 60*time.Second*harness.Slowness, func() error {
 		if reason := bridgeStatus(a).Error; !strings.Contains(reason, "connection refused") {
 			return fmt.Errorf("it gives %q", reason)
 		}
@@ -279,7 +280,7 @@ func TestOfflineBridgeSaysWhy(t *testing.T) {
 func TestBridgeReportsALostCommand(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 1)
-	AppendTo(t, b.broker.Path("conf"), "max_packet_size 1000\n")
+	harness.AppendTo(t, b.broker.Path("conf"), "max_packet_size 1000\n")
 	a := b.start()
 	a.Must("propose", strings.Repeat("x", 2000))
 	a.AwaitFinding("bridge_failed", "did not get the command", "too large")
@@ -289,9 +290,9 @@ func TestBridgeReportsALostCommand(t *testing.T) {
 func TestBridgeReportsAPartialListing(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 1)
-	AppendTo(t, b.broker.Path("conf"), "max_queued_messages 10\n")
+	harness.AppendTo(t, b.broker.Path("conf"), "max_queued_messages 10\n")
 	a := b.Agents[0]
-	FormOf(t, a)
+	harness.FormOf(t, a)
 	for i := range 100 {
 		changeAll(a, map[string]string{fmt.Sprint("house/", i): strings.Repeat("x", 60_000)})
 	}
@@ -304,14 +305,14 @@ func TestBridgeReportsAPartialListing(t *testing.T) {
 func TestBridgeClearsMoreThanOneListing(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 1)
-	AppendTo(t, b.broker.Path("conf"), "max_queued_messages 10\n")
+	harness.AppendTo(t, b.broker.Path("conf"), "max_queued_messages 10\n")
 	b.broker.Start()
 	b.awaitBroker()
 	for i := range 50 {
 		b.publish(fmt.Sprint("kv/house/", i), strings.Repeat("x", 60_000), "-r")
 	}
 	b.Net.Limit(b.Agents[0].Number, 40)
-	FormOf(t, b.Agents[0])
+	harness.FormOf(t, b.Agents[0])
 	b.awaitTopics("online", map[string]string{})
 }
 
@@ -330,11 +331,11 @@ func TestBridgeYieldsToAnotherCluster(t *testing.T) {
 	b := newBridged(t, 2)
 	first, second := b.Agents[0], b.Agents[1]
 	b.broker.Start()
-	FormOf(t, first)
+	harness.FormOf(t, first)
 	first.Must("put", "house/pump", "ON")
 	b.awaitTopics("online", map[string]string{"house/pump": "ON"})
 	state := b.subscribe("bridge")
-	FormOf(t, second)
+	harness.FormOf(t, second)
 	second.AwaitFinding("bridge_failed", "another cluster")
 	b.ask("set/house/lamp", "ON", "")
 	b.awaitTopics("online", map[string]string{"house/pump": "ON", "house/lamp": "ON"})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -113,13 +114,13 @@ func TestBridgeCountsFloodsAndLargeMessages(t *testing.T) {
 
 	const flood = 20_000
 	b.run(strings.Repeat("x\n", flood), "mosquitto_pub", "-t", below+"set/house/flood", "-l")
-	lab.Eventually(t, "the flood is counted", 60*time.Second*Slowness, func() error {
+	lab.Eventually(t, "the flood is counted", 60*time.Second*harness.Slowness, func() error {
 		if now := bridgeStatus(a); now.Refused[api.CodeTooMany] < 500 { // the broker drops some, too
 			return fmt.Errorf("%+v", now)
 		}
 		return nil
 	})
-	lab.Eventually(t, "the bridge takes requests again", 60*time.Second*Slowness, func() error {
+	lab.Eventually(t, "the bridge takes requests again", 60*time.Second*harness.Slowness, func() error {
 		b.publish("set/house/flood", "over")
 		if got := a.Must("get", "house/flood"); got != "over" {
 			return fmt.Errorf("the key is %q", got)
@@ -133,13 +134,13 @@ func TestBridgeCountsFloodsAndLargeMessages(t *testing.T) {
 func TestBridgeDelaysABurst(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 1)
-	AppendTo(t, b.broker.Path("conf"), "max_queued_messages 10000\nlog_type debug\nlog_dest file "+b.broker.Path("log")+"\n")
+	harness.AppendTo(t, b.broker.Path("conf"), "max_queued_messages 10000\nlog_type debug\nlog_dest file "+b.broker.Path("log")+"\n")
 	a := b.start()
 	var sent uint64
 	burst := func(requests int) {
 		b.run(strings.Repeat("x\n", requests), "mosquitto_pub", "-q", "1", "-t", below+"set/house/burst", "-l")
 		sent += uint64(requests)
-		lab.Eventually(t, "all requests are acknowledged", 3*time.Minute*Slowness, func() error {
+		lab.Eventually(t, "all requests are acknowledged", 3*time.Minute*harness.Slowness, func() error {
 			log, err := os.ReadFile(b.broker.Path("log"))
 			delivered := len(toBridge.FindAll(log, -1))
 			acknowledged := bytes.Count(log, []byte("Received PUBACK from edgeraft-bridge"))
@@ -165,7 +166,7 @@ func TestBridgePage(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 1, "EDGERAFT_MQTT_USER=edgeraft")
 	a := b.start()
-	var shown Collector
+	var shown harness.Collector
 	b.Net.Start(b.broker.Number, lab.Command{Name: "the first example", Args: []string{"sh", "-c", b.fromPage("sh", 0) + "wait"}, Stdout: &shown})
 	b.awaitLine(&shown, below+"kv/house/pump ON")
 	if got := b.run("", "sh", "-c", b.fromPage("sh", 1)); !strings.HasPrefix(got, `{"index":`) {

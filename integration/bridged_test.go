@@ -15,6 +15,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -23,8 +24,8 @@ const below = "edgeraft/default/"
 
 // bridged is a cluster with a bridge, and its broker on one more device. The clients run there, too.
 type bridged struct {
-	*Cluster
-	broker *Broker
+	*harness.Cluster
+	broker *harness.Broker
 }
 
 // newBridged prepares the devices with the settings of docs/programs/bridge.md, and with commands.
@@ -32,21 +33,21 @@ func newBridged(t *testing.T, devices int, settings ...string) *bridged {
 	t.Helper()
 	lab.NeedCommand(t, "mosquitto_sub", "mosquitto-clients")
 	net := lab.New(t, devices+1)
-	b := &bridged{&Cluster{T: t, Net: net}, NewBroker(t, net, devices+1, false)}
+	b := &bridged{&harness.Cluster{T: t, Net: net}, harness.NewBroker(t, net, devices+1, false)}
 	for i := range devices {
-		a := NewAgent(t, net, i+1, append([]string{"EDGERAFT_BRIDGE_PROPOSE=true"}, settings...)...)
-		AppendTo(t, a.Dir+"/edgeraft.toml", b.fromPage("toml", 0))
+		a := harness.NewAgent(t, net, i+1, append([]string{"EDGERAFT_BRIDGE_PROPOSE=true"}, settings...)...)
+		harness.AppendTo(t, a.Dir+"/edgeraft.toml", b.fromPage("toml", 0))
 		b.Agents = append(b.Agents, a)
 	}
-	DetectRaces(b.Agents...)
+	harness.DetectRaces(b.Agents...)
 	return b
 }
 
 // start starts the broker and the cluster, and returns the device that bridges.
-func (b *bridged) start() *Agent {
+func (b *bridged) start() *harness.Agent {
 	b.T.Helper()
 	b.broker.Start()
-	FormOf(b.T, b.Agents...)
+	harness.FormOf(b.T, b.Agents...)
 	return b.awaitOnline(b.Agents)
 }
 
@@ -72,7 +73,7 @@ func (b *bridged) fromPage(language string, n int) string {
 // run runs a client beside the broker, and returns its output.
 func (b *bridged) run(stdin string, args ...string) string {
 	b.T.Helper()
-	ctx, cancel := context.WithTimeout(b.T.Context(), time.Minute*Slowness)
+	ctx, cancel := context.WithTimeout(b.T.Context(), time.Minute*harness.Slowness)
 	defer cancel()
 	if strings.HasPrefix(args[0], "mosquitto_") {
 		args = append(args, b.broker.Login...)
@@ -103,9 +104,9 @@ func (b *bridged) ask(topic, payload, correlation string) string {
 }
 
 // subscribe returns the payloads of a topic, one on each line, from now on.
-func (b *bridged) subscribe(topic string, flags ...string) *Collector {
+func (b *bridged) subscribe(topic string, flags ...string) *harness.Collector {
 	b.T.Helper()
-	var got Collector
+	var got harness.Collector
 	args := slices.Concat([]string{"mosquitto_sub", "-q", "1", "-t", below + topic, "-t", "ready"}, flags, b.broker.Login)
 	b.Net.Start(b.broker.Number, lab.Command{Name: "a subscriber", Args: args, Stdout: &got})
 	b.run("", "mosquitto_pub", "-q", "1", "-r", "-t", "ready", "-m", "ready")
@@ -113,9 +114,9 @@ func (b *bridged) subscribe(topic string, flags ...string) *Collector {
 	return &got
 }
 
-func (b *bridged) awaitLine(got *Collector, words string) {
+func (b *bridged) awaitLine(got *harness.Collector, words string) {
 	b.T.Helper()
-	lab.Eventually(b.T, "a client gets "+words, 60*time.Second*Slowness, func() error {
+	lab.Eventually(b.T, "a client gets "+words, 60*time.Second*harness.Slowness, func() error {
 		if !slices.ContainsFunc(got.Lines(), func(line string) bool { return strings.Contains(line, words) }) {
 			return fmt.Errorf("it has %q", got.String())
 		}
@@ -124,9 +125,9 @@ func (b *bridged) awaitLine(got *Collector, words string) {
 }
 
 // awaitOnline returns the device that bridges.
-func (b *bridged) awaitOnline(among []*Agent) (bridging *Agent) {
+func (b *bridged) awaitOnline(among []*harness.Agent) (bridging *harness.Agent) {
 	b.T.Helper()
-	lab.Eventually(b.T, "the bridge is online", 60*time.Second*Slowness, func() error {
+	lab.Eventually(b.T, "the bridge is online", 60*time.Second*harness.Slowness, func() error {
 		for _, bridging = range among {
 			if st, err := bridging.Status(); err == nil && st.Bridge != nil && st.Bridge.State == api.BridgeOnline {
 				return nil
@@ -140,7 +141,7 @@ func (b *bridged) awaitOnline(among []*Agent) (bridging *Agent) {
 // awaitTopics waits until the broker has this state of the bridge, and exactly these topics below kv/.
 func (b *bridged) awaitTopics(state string, want map[string]string) {
 	b.T.Helper()
-	lab.Eventually(b.T, "the topics equal the keys", 60*time.Second*Slowness, func() error {
+	lab.Eventually(b.T, "the topics equal the keys", 60*time.Second*harness.Slowness, func() error {
 		all := retained(b.broker)
 		got := map[string]string{}
 		for topic, value := range all {
@@ -155,7 +156,7 @@ func (b *bridged) awaitTopics(state string, want map[string]string) {
 	})
 }
 
-func bridgeStatus(a *Agent) api.Bridge {
+func bridgeStatus(a *harness.Agent) api.Bridge {
 	a.T.Helper()
 	st, err := a.Status()
 	if err != nil || st.Bridge == nil {
@@ -165,7 +166,7 @@ func bridgeStatus(a *Agent) api.Bridge {
 }
 
 // changeAll sets each key to its value. It deletes the keys with the value "".
-func changeAll(a *Agent, keys map[string]string) {
+func changeAll(a *harness.Agent, keys map[string]string) {
 	a.T.Helper()
 	for some := range slices.Chunk(slices.Sorted(maps.Keys(keys)), 100) {
 		var txn api.Txn
@@ -187,7 +188,7 @@ func changeAll(a *Agent, keys map[string]string) {
 }
 
 // commandsOf reads the messages at the topic commands as docs/reference/program-rules.md tells a client to.
-func commandsOf(t *testing.T, messages *Collector) (values []string) {
+func commandsOf(t *testing.T, messages *harness.Collector) (values []string) {
 	t.Helper()
 	var last uint64
 	for _, line := range messages.Lines() {
@@ -222,7 +223,7 @@ func (b *bridged) restartWithACL(acl string) {
 
 func (b *bridged) awaitBroker() {
 	b.T.Helper()
-	lab.Eventually(b.T, "the broker answers", 30*time.Second*Slowness, func() error {
+	lab.Eventually(b.T, "the broker answers", 30*time.Second*harness.Slowness, func() error {
 		return exec.Command("ip", "netns", "exec", b.Net.Namespace(b.broker.Number), "mosquitto_pub", "-t", "anything", "-n").Run()
 	})
 }
@@ -231,7 +232,7 @@ func (b *bridged) awaitBroker() {
 const homeState = "edgeraft/default/home/state"
 
 // retained returns the retained messages of the broker by topic.
-func retained(b *Broker) map[string]string {
+func retained(b *harness.Broker) map[string]string {
 	b.T.Helper()
 	// The client can deadlock if its second ends within a message (issue 3175 of Mosquitto). The caller asks again.
 	ctx, cancel := context.WithTimeout(b.T.Context(), 10*time.Second)
@@ -248,9 +249,9 @@ func retained(b *Broker) map[string]string {
 }
 
 // awaitHome waits until Home Assistant would show these states, by the ends of their keys.
-func awaitHome(b *Broker, want map[string]any) (all map[string]string) {
+func awaitHome(b *harness.Broker, want map[string]any) (all map[string]string) {
 	b.T.Helper()
-	lab.Eventually(b.T, fmt.Sprintf("the broker has %v", want), 60*time.Second*Slowness, func() error {
+	lab.Eventually(b.T, fmt.Sprintf("the broker has %v", want), 60*time.Second*harness.Slowness, func() error {
 		all = retained(b)
 		var state map[string]any
 		if err := json.Unmarshal([]byte(all[homeState]), &state); err != nil {

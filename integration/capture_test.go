@@ -13,6 +13,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -20,15 +21,15 @@ import (
 // changes. The frames contain no secret. mDNS contains only the cluster's name, IDs and addresses.
 func TestCaptureShowsNothing(t *testing.T) {
 	t.Parallel()
-	NeedMulticast(t)
+	harness.NeedMulticast(t)
 	const clusterName = "glasshouse-nine"
 	net := lab.New(t, 3)
 	file := filepath.Join(t.TempDir(), "frames")
 	p := net.StartOnSwitch(lab.Command{Name: "the eavesdropper", Args: []string{os.Args[0], "frames", file},
-		Env: []string{EnvRole + "=" + roleNeighbour}})
-	c := &Cluster{T: t, Net: net}
+		Env: []string{harness.EnvRole + "=" + roleNeighbour}})
+	c := &harness.Cluster{T: t, Net: net}
 	for i := range 3 {
-		c.Agents = append(c.Agents, NewAgent(t, net, i+1, "EDGERAFT_CLUSTER="+clusterName))
+		c.Agents = append(c.Agents, harness.NewAgent(t, net, i+1, "EDGERAFT_CLUSTER="+clusterName))
 	}
 	c.Form()
 	secrets := []string{"device-1", "device-2", "device-3", "tulip-key", "orchid-value", "peony-command"}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -16,7 +17,7 @@ func TestCatchUpOverASlowLink(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "tc", "iproute2")
 	net := lab.New(t, 3)
-	c := NewCluster(t, net)
+	c := harness.NewCluster(t, net)
 	c.Form()
 	leader := c.AwaitLeader(c.Agents)
 	late := c.Others(leader)[0]
@@ -49,7 +50,7 @@ func TestCatchUpOverASlowLink(t *testing.T) {
 	}
 
 	shape("rate 8mbit")
-	lab.Eventually(t, "it is ready", time.Minute*Slowness, func() error { return late.Client.Ready(t.Context()) })
+	lab.Eventually(t, "it is ready", time.Minute*harness.Slowness, func() error { return late.Client.Ready(t.Context()) })
 	if _, err := late.Client.Get(t.Context(), fmt.Sprint("key/", values-1), client.GetOptions{}); err != nil {
 		t.Errorf("a read when it is ready: %v", err)
 	}

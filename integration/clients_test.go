@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -26,14 +27,14 @@ func TestThousandWaitingClients(t *testing.T) {
 	t.Parallel()
 	const clients = 1000
 	net := lab.New(t, 3)
-	c := &Cluster{T: t, Net: net, Agents: []*Agent{NewAgent(t, net, 1), NewAgent(t, net, 2), NewAgent(t, net, 3)}}
+	c := &harness.Cluster{T: t, Net: net, Agents: []*harness.Agent{harness.NewAgent(t, net, 1), harness.NewAgent(t, net, 2), harness.NewAgent(t, net, 3)}}
 	c.Form()
 	one, others := c.Agents[0], c.Agents[1:]
 	one.Must("put", "door", "open")
 	for _, a := range others {
 		a.Proc.Kill()
 	}
-	lab.Eventually(t, "device-1 knows no leader", 30*time.Second*Slowness, func() error {
+	lab.Eventually(t, "device-1 knows no leader", 30*time.Second*harness.Slowness, func() error {
 		if st, err := one.Status(); err != nil || st.Cluster.Leader != "" {
 			return fmt.Errorf("it follows %q, %w", st.Cluster.Leader, err)
 		}
@@ -51,7 +52,7 @@ func TestThousandWaitingClients(t *testing.T) {
 		}[i%3]
 		waiting[i] = dialWaiting(t, one, request)
 	}
-	lab.Eventually(t, "the agent has read all requests", 30*time.Second*Slowness, func() error {
+	lab.Eventually(t, "the agent has read all requests", 30*time.Second*harness.Slowness, func() error {
 		for i, w := range waiting {
 			if err := w.taken(); err != nil {
 				return fmt.Errorf("client %d: %w", i, err)
@@ -86,7 +87,7 @@ type waitingClient struct {
 	request string
 }
 
-func dialWaiting(t *testing.T, a *Agent, request string) *waitingClient {
+func dialWaiting(t *testing.T, a *harness.Agent, request string) *waitingClient {
 	t.Helper()
 	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: filepath.Join(a.Dir, "s"), Net: "unix"})
 	if err != nil {

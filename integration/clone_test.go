@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -13,8 +14,8 @@ import (
 func TestCloneDoesNotOverlapItsOriginal(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 4)
-	agents := WithKey(t, net, 4, append(PeersOf(4), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)
-	c := &Cluster{T: t, Net: net, Agents: agents[:3]}
+	agents := harness.WithKey(t, net, 4, append(harness.PeersOf(4), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)
+	c := &harness.Cluster{T: t, Net: net, Agents: agents[:3]}
 	for _, a := range c.Agents {
 		a.Start()
 	}
@@ -24,12 +25,12 @@ func TestCloneDoesNotOverlapItsOriginal(t *testing.T) {
 	line := []string{"lock", "app", "--", "sh", "-c",
 		`trap "" TERM; exec 9>> "$0"; if flock -n 9; then echo alone; else echo overlap; fi >&9; exec sleep 1000`, runs}
 	original.Run(line...)
-	AwaitText(t, runs, "alone\n")
+	harness.AwaitText(t, runs, "alone\n")
 	if out, err := exec.Command("cp", "-a", filepath.Join(original.Dir, "data"), clone.Dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	clone.Env = append(clone.Env, "BOOT_ID=another")
 	clone.Start()
 	clone.Run(line...)
-	AwaitText(t, runs, "alone\nalone\n")
+	harness.AwaitText(t, runs, "alone\nalone\n")
 }

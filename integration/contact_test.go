@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -15,9 +16,9 @@ import (
 // After its removal it joins again with the same command.
 func TestFirstContact(t *testing.T) {
 	t.Parallel()
-	NeedMulticast(t)
+	harness.NeedMulticast(t)
 	net := lab.New(t, 2)
-	one, two := NewAgent(t, net, 1), NewAgent(t, net, 2)
+	one, two := harness.NewAgent(t, net, 1), harness.NewAgent(t, net, 2)
 	one.Start()
 	two.Start()
 	if out, _ := two.CLI("", "status"); !strings.Contains(out, "sudo edgeraft join") { // the exit code is 1, because the device is not set up
@@ -39,7 +40,7 @@ func TestFirstContact(t *testing.T) {
 	net.Heal()
 	member := func(not string) (id string) {
 		t.Helper()
-		lab.Eventually(t, "device 2 is a member", 60*time.Second*Slowness, func() error {
+		lab.Eventually(t, "device 2 is a member", 60*time.Second*harness.Slowness, func() error {
 			st, err := two.Status()
 			if err == nil && (st.Cluster.Leader == "" || st.Node.ID == not || len(st.Members) < 2) {
 				err = fmt.Errorf("%+v", st)
@@ -51,7 +52,7 @@ func TestFirstContact(t *testing.T) {
 	}
 	was := member("")
 	one.Must("members", "remove", was)
-	lab.Eventually(t, "device 2 knows that it was removed", 60*time.Second*Slowness, func() error {
+	lab.Eventually(t, "device 2 knows that it was removed", 60*time.Second*harness.Slowness, func() error {
 		if err := two.Client.Ready(t.Context()); code(err) != api.CodeRemoved {
 			return errors.Join(errors.New("it does not say so"), err)
 		}

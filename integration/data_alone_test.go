@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 )
@@ -18,7 +19,7 @@ func TestSavedStateExportsWithoutFolderAndPeers(t *testing.T) {
 	c := newBusyDatabase(t)
 	standby := c.keepers[1]
 	var id string
-	lab.Eventually(t, "a state stands alone", time.Minute*Slowness, func() error {
+	lab.Eventually(t, "a state stands alone", time.Minute*harness.Slowness, func() error {
 		states := c.list()
 		if len(states) == 0 || !states[0].StandsAlone() {
 			return fmt.Errorf("%+v", states)
@@ -44,7 +45,7 @@ func TestUpgradeCompletesThePointsOfAHolder(t *testing.T) {
 	c := newMissedWrite(t)
 	content := make([]byte, 5<<20)
 	_, _ = rand.Read(content)
-	write := func(a *Agent, content []byte) {
+	write := func(a *harness.Agent, content []byte) {
 		if err := os.WriteFile(c.Dirs[a]+"/large", content, 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -63,7 +64,7 @@ func TestUpgradeCompletesThePointsOfAHolder(t *testing.T) {
 	awaitHolder(c.Folders, "notes", token, last)
 	write(last, nil)
 	c.wrap(c.holder)
-	lab.Eventually(t, "the state has the file", 2*time.Minute*Slowness, func() error {
+	lab.Eventually(t, "the state has the file", 2*time.Minute*harness.Slowness, func() error {
 		if archive, err := last.CLI("", "data", "export", "notes", "--id", id, "-"); !strings.Contains(archive, string(content)) {
 			return fmt.Errorf("the archive has %d bytes: %v", len(archive), err)
 		}

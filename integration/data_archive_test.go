@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -21,15 +22,15 @@ type archivist struct {
 	env []string
 }
 
-func archivistOn(t *testing.T, a *Agent, data string) archivist {
+func archivistOn(t *testing.T, a *harness.Agent, data string) archivist {
 	dir := t.TempDir()
-	WriteProgram(t, dir+"/edgeraft", "#!/bin/sh\nexec "+strings.Join(Program, " ")+` "$@"`)
+	harness.WriteProgram(t, dir+"/edgeraft", "#!/bin/sh\nexec "+strings.Join(harness.Program, " ")+` "$@"`)
 	return archivist{t, dir, append([]string{"PATH=" + dir + ":" + os.Getenv("PATH") + ":/usr/sbin", "DATA=" + data}, a.Env...)}
 }
 
 // newArchivist starts "notes" without a standby, on the files that a script makes. Its disk has 256 MiB.
 func newArchivist(t *testing.T, script string) archivist {
-	c := NewFolders(t, 1)
+	c := harness.NewFolders(t, 1)
 	a := c.Agents[0]
 	data := lab.NewCard(t, t.TempDir(), 256).Dir + "/data"
 	user := archivistOn(t, a, data)
@@ -42,7 +43,7 @@ func newArchivist(t *testing.T, script string) archivist {
 // types runs a script that must succeed, and print all of these texts. In it, `fails` expects a failure.
 func (a archivist) types(script string, texts ...string) {
 	a.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute*Slowness)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute*harness.Slowness)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", "-eo", "pipefail", "-c", `umask 022; fails() { ! "$@"; }; `+script)
 	cmd.Dir = a.dir
@@ -53,7 +54,7 @@ func (a archivist) types(script string, texts ...string) {
 		a.t.Fatalf("%s: %v: %s", script, err, out)
 	}
 	for _, text := range texts {
-		if err := Lacking(string(out), text); err != nil {
+		if err := harness.Lacking(string(out), text); err != nil {
 			a.t.Errorf("%s: %v", script, err)
 		}
 	}
@@ -146,7 +147,7 @@ func TestImportBeyondTheMemoryIsRefused(t *testing.T) {
 	t.Parallel()
 	memory := lab.NewMemory(t)
 	memory.Limit(96)
-	c := NewFolders(t, 1)
+	c := harness.NewFolders(t, 1)
 	a := c.Agents[0]
 	c.Net.Start(a.Number, lab.Command{Name: "the notes", Env: a.Env, Memory: memory, Args: a.CommandLine("lock", "--data", c.Dirs[a], "notes", "--", "sleep", "1000")})
 	awaitHolder(c, "notes", 0, a)

@@ -7,16 +7,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 func TestLockStartsOnAnEmptiedFolder(t *testing.T) {
 	t.Parallel()
-	devices := QuietCluster(t)
+	devices := harness.QuietCluster(t)
 	one := devices.Agents[0]
 	two := devices.Agents[1]
-	c := &Folders{Cluster: devices, Dirs: map[*Agent]string{one: t.TempDir(), two: t.TempDir()}, Proc: map[*Agent]*lab.Process{}}
-	c.Args = func(a *Agent) []string {
+	c := &harness.Folders{Cluster: devices, Dirs: map[*harness.Agent]string{one: t.TempDir(), two: t.TempDir()}, Proc: map[*harness.Agent]*lab.Process{}}
+	c.Args = func(a *harness.Agent) []string {
 		return []string{"lock", "--restart", "--data", c.Dirs[a], "notes", "--", "sleep", "1000"}
 	}
 	if err := os.WriteFile(c.Dirs[one]+"/db", []byte("old"), 0o644); err != nil {
@@ -30,11 +31,11 @@ func TestLockStartsOnAnEmptiedFolder(t *testing.T) {
 		return token
 	}
 	token := run(0)
-	for _, a := range []*Agent{two, one} {
+	for _, a := range []*harness.Agent{two, one} {
 		if err := syscall.Kill(c.Proc[a].PID(), syscall.SIGTERM); err != nil {
 			t.Fatal(err)
 		}
-		lab.Eventually(t, "the wrapper ends", time.Minute*Slowness, func() error {
+		lab.Eventually(t, "the wrapper ends", time.Minute*harness.Slowness, func() error {
 			if c.Proc[a].Running() {
 				return errors.New("it runs")
 			}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
@@ -27,8 +28,8 @@ func TestRemovedPhotosComeBack(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c := NewFolders(t, 3)
-	c.Args = func(a *Agent) []string {
+	c := harness.NewFolders(t, 3)
+	c.Args = func(a *harness.Agent) []string {
 		return []string{"lock", "--restart", "--data", c.Dirs[a], "album", "--", "sleep", "1000"}
 	}
 	holder := c.Agents[0]
@@ -53,7 +54,7 @@ func TestRemovedPhotosComeBack(t *testing.T) {
 	removed := filepath.Join(c.Dirs[holder], "../removed")
 	check(os.Rename(c.Dirs[holder]+"/photos", removed))
 	check(os.RemoveAll(removed))
-	lab.Eventually(t, "the standby has the photos in its trash", time.Minute*Slowness, func() error {
+	lab.Eventually(t, "the standby has the photos in its trash", time.Minute*harness.Slowness, func() error {
 		if list := holder.Must("data", "list", "album"); !strings.Contains(list, "60 MiB of removed files") {
 			return errors.New(list)
 		}

@@ -9,16 +9,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 )
 
 // notes is a cluster whose program does nothing, so that the test writes its files. The first device runs it.
-type notes struct{ *Folders }
+type notes struct{ *harness.Folders }
 
 func newNotes(t *testing.T, keepers int, flags ...string) notes {
-	c := notes{NewFolders(t, 3)}
-	c.Args = func(a *Agent) []string {
+	c := notes{harness.NewFolders(t, 3)}
+	c.Args = func(a *harness.Agent) []string {
 		return slices.Concat([]string{"lock", "--restart", "--ttl", "5s", "--data", c.Dirs[a]}, flags, []string{"notes", "--", "sleep", "1000"})
 	}
 	c.write(c.Agents[0], "first")
@@ -29,20 +30,20 @@ func newNotes(t *testing.T, keepers int, flags ...string) notes {
 	return c
 }
 
-func (c notes) write(a *Agent, text string) {
+func (c notes) write(a *harness.Agent, text string) {
 	c.T.Helper()
 	if err := os.WriteFile(c.Dirs[a]+"/list", []byte(text), 0o644); err != nil {
 		c.T.Fatal(err)
 	}
 }
 
-func (c notes) powerOff(a *Agent) {
+func (c notes) powerOff(a *harness.Agent) {
 	a.Proc.Kill()
 	c.Proc[a].Kill()
 }
 
 // outrun gives one standby a version that another one lacks, whose wrapper ends. Both stay current.
-func (c notes) outrun(holder, older, newer *Agent) {
+func (c notes) outrun(holder, older, newer *harness.Agent) {
 	c.T.Helper()
 	set, err := newer.Client.Data(c.T.Context(), "notes", "")
 	if err != nil {
@@ -73,7 +74,7 @@ func (c notes) outrun(holder, older, newer *Agent) {
 	})
 }
 
-func (c notes) expect(a *Agent, want string) {
+func (c notes) expect(a *harness.Agent, want string) {
 	c.T.Helper()
 	if got := folderContent(c.Folders, a, false); got["list"] != want {
 		c.T.Fatalf("the program runs on %v, want %q", got, want)

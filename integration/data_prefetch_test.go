@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -29,12 +30,12 @@ pathlib.Path("read").write_text(str(512 * int(sectors)))
 func TestMoveReadsTheDatabaseBeforeItStopsTheProgram(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "python3", "python3")
-	c := NewFolders(t, 2)
+	c := harness.NewFolders(t, 2)
 	holder := c.Agents[0]
 	standby := c.Agents[1]
 	card := lab.NewCard(t, t.TempDir(), 256)
 	c.Dirs[holder] = card.Dir
-	c.Args = func(a *Agent) []string {
+	c.Args = func(a *harness.Agent) []string {
 		return []string{"lock", "--restart", "--data", c.Dirs[a], "app", "--", "python3", "-c", readProbe, c.Dirs[a], strconv.Itoa(probedBytes)}
 	}
 	runSync(c, holder)

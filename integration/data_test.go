@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
@@ -31,17 +32,17 @@ const (
 
 // ledger is a cluster whose program records its SQLite commits. Each folder lies on a card of its own.
 type ledger struct {
-	*Folders
-	cards   map[*Agent]*lab.Card
+	*harness.Folders
+	cards   map[*harness.Agent]*lab.Card
 	record  string
-	keepers []*Agent // the devices with data
+	keepers []*harness.Agent // the devices with data
 }
 
 func newLedger(t *testing.T, keepers int) *ledger {
 	lab.NeedCommand(t, "python3", "python3")
-	c := &ledger{Folders: NewFolders(t, 3), cards: map[*Agent]*lab.Card{}, record: filepath.Join(t.TempDir(), "record")}
+	c := &ledger{Folders: harness.NewFolders(t, 3), cards: map[*harness.Agent]*lab.Card{}, record: filepath.Join(t.TempDir(), "record")}
 	c.keepers = c.Agents[:keepers]
-	c.Args = func(a *Agent) []string {
+	c.Args = func(a *harness.Agent) []string {
 		return []string{"lock", "--restart", "--ttl", ledgerTTL.String(), "--max-loss", ledgerLoss.String(), "--data", c.Dirs[a], "ledger", "--",
 			"python3", "testdata/ledger.py", c.Dirs[a] + "/db", c.record}
 	}
@@ -57,10 +58,10 @@ func newLedger(t *testing.T, keepers int) *ledger {
 }
 
 // settled is awaitHolder, and also waits for a commit.
-func (c *ledger) settled(after uint64, among ...*Agent) (holder *Agent, token uint64) {
+func (c *ledger) settled(after uint64, among ...*harness.Agent) (holder *harness.Agent, token uint64) {
 	c.T.Helper()
 	before, _ := os.ReadFile(c.record)
-	lab.Eventually(c.T, "the program commits", 90*time.Second*Slowness, func() error {
+	lab.Eventually(c.T, "the program commits", 90*time.Second*harness.Slowness, func() error {
 		holder, token = awaitHolder(c.Folders, "ledger", after, among...)
 		if text, _ := os.ReadFile(c.record); !strings.Contains(string(text[len(before):]), fmt.Sprintf("commit %d ", token)) {
 			return errors.New("it does not")
@@ -70,17 +71,17 @@ func (c *ledger) settled(after uint64, among ...*Agent) (holder *Agent, token ui
 	return holder, token
 }
 
-func (c *ledger) without(a *Agent) []*Agent {
-	return slices.DeleteFunc(slices.Clone(c.keepers), func(b *Agent) bool { return a == b })
+func (c *ledger) without(a *harness.Agent) []*harness.Agent {
+	return slices.DeleteFunc(slices.Clone(c.keepers), func(b *harness.Agent) bool { return a == b })
 }
 
-func (c *ledger) powerOff(a *Agent) {
+func (c *ledger) powerOff(a *harness.Agent) {
 	a.Proc.Kill()
 	c.Proc[a].Kill()
 	c.cards[a].CutPower()
 }
 
-func (c *ledger) powerOn(a *Agent) {
+func (c *ledger) powerOn(a *harness.Agent) {
 	a.Start()
 	runSync(c.Folders, a)
 }
@@ -127,10 +128,10 @@ func (c *ledger) losses() map[uint64]time.Duration {
 }
 
 // fault causes one fault, and ends it. lossless is true if no commit may be missing afterwards.
-func (c *ledger) fault(kind int, holder, standby *Agent, token uint64) (lossless bool) {
+func (c *ledger) fault(kind int, holder, standby *harness.Agent, token uint64) (lossless bool) {
 	failover := func() {
 		var set api.DataSet
-		lab.Eventually(c.T, "the holder loses the lock, or has no standby", time.Minute*Slowness, func() (err error) {
+		lab.Eventually(c.T, "the holder loses the lock, or has no standby", time.Minute*harness.Slowness, func() (err error) {
 			if set, err = standby.Client.Data(c.T.Context(), "ledger", set.Tag); set.Token == token && len(set.Current) > 1 {
 				return errors.New("it has both")
 			}
@@ -219,10 +220,10 @@ func TestDataFaults(t *testing.T) {
 // A device without the service exports a saved state, imports it, and drops what that has replaced.
 func TestDataHistory(t *testing.T) {
 	t.Parallel()
-	c := NewFolders(t, 3)
+	c := harness.NewFolders(t, 3)
 	one := c.Agents[0]
 	voter := c.Agents[2]
-	c.Args = func(a *Agent) []string {
+	c.Args = func(a *harness.Agent) []string {
 		return []string{"lock", "--restart", "--data", c.Dirs[a], "flows", "--", "sleep", "1000"}
 	}
 	write := func(text string) {
@@ -338,12 +339,12 @@ func TestDataCommands(t *testing.T) {
 // The device that converts the folder has never had its files.
 func TestFilesBecomeData(t *testing.T) {
 	t.Parallel()
-	c := NewFolders(t, 2)
+	c := harness.NewFolders(t, 2)
 	one := c.Agents[0]
 	two := c.Agents[1]
 	one.Must("lock", "--files", c.Dirs[one], "notes", "--", "sh", "-c", `echo milk >"$0/list"`, c.Dirs[one])
 	name := "notes"
-	c.Args = func(a *Agent) []string {
+	c.Args = func(a *harness.Agent) []string {
 		return []string{"lock", "--restart", "--data", c.Dirs[a], name, "--", "sleep", "1000"}
 	}
 	runSync(c, two)
@@ -363,7 +364,7 @@ func TestFilesBecomeData(t *testing.T) {
 
 	// A program that began with nothing does not replace real files.
 	name = "fresh"
-	c.Dirs = map[*Agent]string{one: t.TempDir(), two: t.TempDir()}
+	c.Dirs = map[*harness.Agent]string{one: t.TempDir(), two: t.TempDir()}
 	if err := os.WriteFile(c.Dirs[two]+"/real", []byte("years"), 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -380,18 +381,18 @@ func TestFilesBecomeData(t *testing.T) {
 
 func TestDataPassesABrokerOnlyOnRequest(t *testing.T) {
 	t.Parallel()
-	devices, _ := ThroughBroker(t, false)
+	devices, _ := harness.ThroughBroker(t, false)
 	devices.Form()
 	one := devices.Agents[0]
 	two := devices.Agents[1]
-	c := &Folders{Cluster: devices, Dirs: map[*Agent]string{one: t.TempDir(), two: t.TempDir()}, Proc: map[*Agent]*lab.Process{}}
+	c := &harness.Folders{Cluster: devices, Dirs: map[*harness.Agent]string{one: t.TempDir(), two: t.TempDir()}, Proc: map[*harness.Agent]*lab.Process{}}
 	photo := make([]byte, 1<<20) // larger than an MQTT message, also when compressed
 	_, _ = rand.NewChaCha8([32]byte{}).Read(photo)
 	if err := os.WriteFile(c.Dirs[one]+"/photo", photo, 0o644); err != nil {
 		t.Fatal(err)
 	}
 	options := []string{"lock", "--restart"}
-	c.Args = func(a *Agent) []string {
+	c.Args = func(a *harness.Agent) []string {
 		return slices.Concat(options, []string{"--data", c.Dirs[a], "album", "--", "sleep", "1000"})
 	}
 	runSync(c, one)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -17,8 +18,8 @@ func TestInterruptedDemoLeavesNothing(t *testing.T) {
 	t.Parallel()
 	for _, signal := range []syscall.Signal{syscall.SIGHUP, syscall.SIGTERM} {
 		dir := t.TempDir()
-		demo := lab.Start(t, lab.Command{Name: "the demo", Args: slices.Concat(Program, []string{"demo"}), Env: []string{"TMPDIR=" + dir}})
-		lab.Eventually(t, "the demo has a cluster", time.Minute*Slowness, func() error {
+		demo := lab.Start(t, lab.Command{Name: "the demo", Args: slices.Concat(harness.Program, []string{"demo"}), Env: []string{"TMPDIR=" + dir}})
+		lab.Eventually(t, "the demo has a cluster", time.Minute*harness.Slowness, func() error {
 			if !strings.Contains(demo.Log(), "are one cluster") {
 				return errors.New(demo.Log())
 			}

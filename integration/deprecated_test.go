@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/seal"
 )
@@ -17,7 +18,7 @@ import (
 // fields, and with today's. The agents are today's.
 func TestScriptForFirstRelease(t *testing.T) {
 	t.Parallel()
-	c := ReleasedCluster(t, "")
+	c := harness.ReleasedCluster(t, "")
 	one, two, three := c.Agents[0], c.Agents[1], c.Agents[2]
 	for _, one.Release = range []string{lab.ReleaseBinary(t, lab.FirstRelease), ""} {
 		if why := one.AwaitCLI("why", "--json"); !strings.Contains(why, `"cause":"`) {
@@ -47,13 +48,13 @@ func TestScriptForFirstRelease(t *testing.T) {
 }
 
 // watchStatus returns the first lines of status --watch --json.
-func watchStatus(a *Agent, lines int) []string {
-	var out Collector
+func watchStatus(a *harness.Agent, lines int) []string {
+	var out harness.Collector
 	watch := lab.Start(a.T, lab.Command{
 		Name: "status --watch", Args: a.CommandLine("status", "--watch", "--interval", "100ms", "--json"), Env: a.Env, Stdout: &out,
 	})
 	defer watch.Kill()
-	lab.Eventually(a.T, "status --watch refreshes", time.Minute*Slowness, func() error {
+	lab.Eventually(a.T, "status --watch refreshes", time.Minute*harness.Slowness, func() error {
 		if n := len(out.Lines()); n < lines {
 			return fmt.Errorf("%d lines", n)
 		}
@@ -62,9 +63,9 @@ func watchStatus(a *Agent, lines int) []string {
 	return out.Lines()[:lines]
 }
 
-func awaitInvitation(a *Agent, want string) {
+func awaitInvitation(a *harness.Agent, want string) {
 	a.T.Helper()
-	lab.Eventually(a.T, a.Name()+" has the invitation", time.Minute*Slowness, func() error {
+	lab.Eventually(a.T, a.Name()+" has the invitation", time.Minute*harness.Slowness, func() error {
 		key, err := seal.ReadKeyFile(filepath.Join(a.Dir, "cluster.key"))
 		if err == nil && key.Text() != want {
 			err = fmt.Errorf("it has %v", key.ID())
@@ -76,7 +77,7 @@ func awaitInvitation(a *Agent, want string) {
 func TestDeviceSetUpAsForFirstRelease(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "curl", "curl")
-	a := NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_METRICS_LISTEN=127.0.0.1:7522")
+	a := harness.NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_METRICS_LISTEN=127.0.0.1:7522")
 	expect := func(got, want string) {
 		t.Helper()
 		if !strings.Contains(got, want) {
@@ -85,7 +86,7 @@ func TestDeviceSetUpAsForFirstRelease(t *testing.T) {
 	}
 	keyFile := filepath.Join(a.Dir, "cluster.key")
 	a.Must("keygen", "--out", keyFile)
-	a.Fails([]string{"keygen", "--out", keyFile}, ExitNo, "exists")
+	a.Fails([]string{"keygen", "--out", keyFile}, harness.ExitNo, "exists")
 	a.Must("keygen", "--out", keyFile, "--force")
 	a.Start()
 	a.AwaitFinding("looking_for_cluster")
@@ -103,13 +104,13 @@ func TestDeviceSetUpAsForFirstRelease(t *testing.T) {
 		expect(curl(a, keyed...), api.HeaderRepeated)
 		expect(curl(a, call...), `"error"`)
 	}
-	a.Fails([]string{"members", "demote", a.Name()}, ExitNo, "the last one")
+	a.Fails([]string{"members", "demote", a.Name()}, harness.ExitNo, "the last one")
 	a.Must("put", "door", "open")
 	if keys := a.Must("list"); strings.Contains(keys, "demoted") {
 		t.Errorf("a refused demotion left a key: %s", keys)
 	}
 
-	was := ClusterIDOf(t, a)
+	was := harness.ClusterIDOf(t, a)
 	a.Proc.Kill()
 	expect(a.Must("log", "dump", "--json"), `"key":"door"`)
 	expect(a.Must("recover", "--show", "--json"), `"cluster_id":"`+was)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -19,7 +20,7 @@ func TestDiscovery(t *testing.T) {
 	var devices []*lab.Process
 	start := func(i int) {
 		devices = append(devices, n.Start(i, lab.Command{Name: fmt.Sprintf("device %d", i),
-			Args: []string{os.Args[0], strconv.Itoa(i)}, Env: []string{EnvRole + "=" + roleDiscover}}))
+			Args: []string{os.Args[0], strconv.Itoa(i)}, Env: []string{harness.EnvRole + "=" + roleDiscover}}))
 	}
 	finds := func(i, j int) {
 		t.Helper()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -72,7 +73,7 @@ var preludes = regexp.MustCompile(`(?m)^(alias er=.*|import edgeraft|er = edgera
 // TestExamples runs the examples of each page in order against an agent, and compares their output
 // with the page. Each page has its own agent.
 func TestExamples(t *testing.T) {
-	if Emulated() {
+	if harness.Emulated() {
 		t.Skip("not a matter of the processor")
 	}
 	for command, pkg := range map[string]string{"bash": "bash", "curl": "curl", "python3": "python3", "node": "nodejs"} {
@@ -89,7 +90,7 @@ func TestExamples(t *testing.T) {
 		}
 		t.Run(filepath.Base(name), func(t *testing.T) {
 			t.Parallel()
-			a := NewAgent(t, lab.New(t, 1), 1)
+			a := harness.NewAgent(t, lab.New(t, 1), 1)
 			a.Start()
 			a.Must("init")
 			awaitLeaderEvent(a)
@@ -104,7 +105,7 @@ func TestExamples(t *testing.T) {
 
 // awaitLeaderEvent waits until the events name a leader, as they do on a reader's cluster. They may
 // follow the answer of init.
-func awaitLeaderEvent(a *Agent) {
+func awaitLeaderEvent(a *harness.Agent) {
 	a.T.Helper()
 	ctx, cancel := context.WithTimeout(a.T.Context(), time.Minute)
 	defer cancel()
@@ -129,10 +130,10 @@ cd %q
 `
 
 // runExample runs an example as a reader would, in the network of the lab, which has no route out.
-func runExample(a *Agent, where, prelude string, e example) {
+func runExample(a *harness.Agent, where, prelude string, e example) {
 	a.T.Helper()
 	if e.language == "sh" {
-		prelude = fmt.Sprintf(shell, strings.Join(Program, " "), a.Dir) + prelude
+		prelude = fmt.Sprintf(shell, strings.Join(harness.Program, " "), a.Dir) + prelude
 	}
 	code := strings.ReplaceAll(prelude+e.code, "/run/edgeraft/edgeraft.sock", filepath.Join(a.Dir, "s"))
 	if strings.HasPrefix(e.code, "#!") { // a script for the reader's own services: the test checks only its syntax
@@ -141,7 +142,7 @@ func runExample(a *Agent, where, prelude string, e example) {
 	if e.language == "go" {
 		code = compile(a, where, code)
 	}
-	var out Collector
+	var out harness.Collector
 	p := a.Net.Start(a.Number, lab.Command{Name: where, Args: append(slices.Clone(interpreters[e.language]), code), Stdout: &out,
 		Env: append([]string{"PYTHONPATH=../python", "PYTHONDONTWRITEBYTECODE=1"}, a.Env...)})
 	defer p.Kill()

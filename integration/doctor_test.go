@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
@@ -37,15 +38,15 @@ func nft(t testing.TB, net *lab.Network, i int, lines ...string) {
 // Doctor has no complaint about a healthy cluster. It names each network fault on the right device.
 func TestDoctorOfCluster(t *testing.T) {
 	t.Parallel()
-	NeedMulticast(t)
+	harness.NeedMulticast(t)
 	net := lab.New(t, 3)
 	net.NoIPv6() // the expected texts have IPv4 addresses
-	c := NewCluster(t, net)
+	c := harness.NewCluster(t, net)
 	c.Form()
 	awaitFine(c)
 
-	var all []Report
-	lab.Eventually(t, "all is well", 60*time.Second*Slowness, func() error {
+	var all []harness.Report
+	lab.Eventually(t, "all is well", 60*time.Second*harness.Slowness, func() error {
 		all = doctors(c)
 		for i, r := range all {
 			if bad := r.Complaints(); len(bad) > 0 || r.Exit != 0 || !r.Well {
@@ -72,7 +73,7 @@ func TestDoctorOfCluster(t *testing.T) {
 	}
 
 	nft(t, net, 1, "chain input { type filter hook input priority 0; policy accept; udp dport 5353 drop; }")
-	lab.Eventually(t, "multicast to device 1 is blocked", 30*time.Second*Slowness, func() error {
+	lab.Eventually(t, "multicast to device 1 is blocked", 30*time.Second*harness.Slowness, func() error {
 		all = doctors(c)
 		return errors.Join(all[0].Lacks("multicast", "warning", "sudo ufw allow 5353/udp"),
 			all[1].Lacks("multicast", "warning", "is in the same subnet, but is not heard; device-3, this device itself answered"))
@@ -82,7 +83,7 @@ func TestDoctorOfCluster(t *testing.T) {
 	net.Multicast(false)
 	net.Narrow(2)
 	nft(t, net, 3, "chain input { type filter hook input priority 0; policy drop; iifname lo accept; meta l4proto { icmp, icmpv6 } accept; }")
-	lab.Eventually(t, "the switch keeps multicast, and long packets to device 2; device 3 lets nothing in", 30*time.Second*Slowness, func() error {
+	lab.Eventually(t, "the switch keeps multicast, and long packets to device 2; device 3 lets nothing in", 30*time.Second*harness.Slowness, func() error {
 		all = doctors(c)
 		return errors.Join(all[0].Lacks("multicast", "warning", "IGMP snooping"),
 			all[0].Lacks("members", "warning", c.Agents[1].Name()+" answers at 10.77.0.2:7521, but not to packets of 1200 bytes"),
@@ -94,23 +95,23 @@ func TestDoctorOfCluster(t *testing.T) {
 // Doctor checks each interface separately, because a firewall may block only one of them.
 func TestDoctorOfInterfaces(t *testing.T) {
 	t.Parallel()
-	NeedMulticast(t)
+	harness.NeedMulticast(t)
 	net := lab.New(t, 1)
 	net.Second()
-	a := NewAgent(t, net, 1)
+	a := harness.NewAgent(t, net, 1)
 	// No other device answers yet, but this device receives its own query.
 	a.Doctor().Must(t, "multicast", "ok", "eth0: no device of this cluster answered")
 	a.Start()
 	a.Must("init")
 	nft(t, net, 1, "chain input { type filter hook input priority 0; policy accept; iifname eth1 udp dport 5353 drop; }")
-	lab.Eventually(t, "only eth1 is blocked", 30*time.Second*Slowness, func() error {
+	lab.Eventually(t, "only eth1 is blocked", 30*time.Second*harness.Slowness, func() error {
 		r := a.Doctor()
 		return errors.Join(r.Lacks("multicast", "ok", "eth0: this device itself answered"), r.Lacks("multicast", "warning", "eth1: this device does not hear even itself"))
 	})
 	nft(t, net, 1)
 	net.Renumber(1) // only the link-local address remains
 	net.Link(1, "eth1", false)
-	lab.Eventually(t, "eth1 is down, and eth0 has no DHCP", 30*time.Second*Slowness, func() error {
+	lab.Eventually(t, "eth1 is down, and eth0 has no DHCP", 30*time.Second*harness.Slowness, func() error {
 		r := a.Doctor()
 		return errors.Join(r.Lacks("multicast", "note", "eth0: it has only link-local addresses"), r.Lacks("multicast", "ok", "not used: eth1 (it is down)"))
 	})
@@ -120,10 +121,10 @@ func TestDoctorOfInterfaces(t *testing.T) {
 func TestDoctorOfDevice(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	one := NewAgent(t, net, 1)
+	one := harness.NewAgent(t, net, 1)
 	one.Start()
 	one.Must("init")
-	r := NewAgent(t, net, 1, "EDGERAFT_DISCOVERY=off").Doctor()
+	r := harness.NewAgent(t, net, 1, "EDGERAFT_DISCOVERY=off").Doctor()
 	r.Must(t, "agent", "error", "No agent is running")
 	if r.Exit != 1 || r.Well {
 		t.Errorf("exit code %d", r.Exit)
@@ -141,7 +142,7 @@ func TestDoctorOfDevice(t *testing.T) {
 	r.Must(t, "data_dir", "warning", "log.db (12345)")
 	r.Must(t, "multicast", "error", "wlan9 (there is none of this name)")
 
-	two := NewAgent(t, net, 2, "EDGERAFT_DISCOVERY=off")
+	two := harness.NewAgent(t, net, 2, "EDGERAFT_DISCOVERY=off")
 	two.SmallDisk(20 << 20)
 	two.Doctor().Must(t, "file system", "note", "as volatile_storage allows")
 	two.Env = append(two.Env, "EDGERAFT_VOLATILE_STORAGE=demote")
@@ -160,7 +161,7 @@ func TestDoctorOfDevice(t *testing.T) {
 	r.Must(t, "card speed", "note", "cannot be written")
 
 	lab.NeedCommand(t, "mkfs.ext4", "e2fsprogs")
-	three := NewAgent(t, net, 3, "EDGERAFT_DISCOVERY=off")
+	three := harness.NewAgent(t, net, 3, "EDGERAFT_DISCOVERY=off")
 	ext4Disk(three, "-Ofast_commit", "nobarrier,data=writeback")
 	data := filepath.Join(three.Dir, "data") // root owns the directory lost+found of this file system
 	if err := errors.Join(os.Chown(data, 12345, 0), os.Chmod(data, 0o700)); err != nil {
@@ -176,7 +177,7 @@ func TestDoctorOfDevice(t *testing.T) {
 }
 
 // ext4Disk mounts a small ext4 file system as the data directory of an agent.
-func ext4Disk(a *Agent, feature, options string) {
+func ext4Disk(a *harness.Agent, feature, options string) {
 	a.T.Helper()
 	image, dir := filepath.Join(a.Dir, "image"), filepath.Join(a.Dir, "data")
 	f, err := os.Create(image)
@@ -207,10 +208,10 @@ func TestDoctorOfOtherUser(t *testing.T) {
 	lab.NeedCommand(t, "setpriv", "util-linux")
 	const gid, nobody = 54321, 65534
 	net := lab.New(t, 1)
-	a := NewAgent(t, net, 1, "EDGERAFT_DISCOVERY=off")
+	a := harness.NewAgent(t, net, 1, "EDGERAFT_DISCOVERY=off")
 	a.Start()
 	a.Must("init")
-	for _, dir := range []string{a.Dir, filepath.Dir(a.Dir), BuildDir} {
+	for _, dir := range []string{a.Dir, filepath.Dir(a.Dir), harness.BuildDir} {
 		if err := os.Chmod(dir, 0o755); err != nil {
 			t.Fatal(err)
 		}
@@ -218,7 +219,7 @@ func TestDoctorOfOtherUser(t *testing.T) {
 	if err := errors.Join(os.Chmod(filepath.Join(a.Dir, "edgeraft.toml"), 0o644), os.Chown(filepath.Join(a.Dir, "s"), 0, gid)); err != nil {
 		t.Fatal(err)
 	}
-	as := func(groups string) Report {
+	as := func(groups string) harness.Report {
 		return a.Doctor("setpriv", fmt.Sprint("--reuid=", nobody), fmt.Sprint("--regid=", nobody), groups)
 	}
 	r := as("--clear-groups")
@@ -234,11 +235,11 @@ func TestDoctorOfOtherUser(t *testing.T) {
 func TestDoctorOfSlowDisk(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 2)
-	stuck := 12 * time.Second * Slowness
-	reports := make([]Report, 2)
+	stuck := 12 * time.Second * harness.Slowness
+	reports := make([]harness.Report, 2)
 	var wg sync.WaitGroup
 	for i, delay := range []time.Duration{280 * time.Millisecond, stuck} {
-		a := NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off")
+		a := harness.NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off")
 		lab.Disk(t, filepath.Join(a.Dir, "data")).Slow(func() time.Duration { return delay })
 		wg.Go(func() { reports[i] = a.Doctor() })
 	}
@@ -254,15 +255,15 @@ func TestDoctorOfSlowDisk(t *testing.T) {
 func TestDoctorOfBroker(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 2)
-	b := NewBroker(t, net, 2, true)
+	b := harness.NewBroker(t, net, 2, true)
 	b.Start()
-	a := NewAgent(t, net, 1, b.Settings(`mqtt`)...)
-	lab.Eventually(t, "the broker is well", 30*time.Second*Slowness, func() error {
+	a := harness.NewAgent(t, net, 1, b.Settings(`mqtt`)...)
+	lab.Eventually(t, "the broker is well", 30*time.Second*harness.Slowness, func() error {
 		return a.Doctor().Lacks("broker", "ok", "subscribing and publishing are allowed")
 	})
 	a.Start()
 	a.Must("init")
-	lab.Eventually(t, "the agent is at the broker", 30*time.Second*Slowness, func() error {
+	lab.Eventually(t, "the agent is at the broker", 30*time.Second*harness.Slowness, func() error {
 		if st, err := a.Status(); err != nil || st.MQTT == nil || !st.MQTT.Connected {
 			return fmt.Errorf("%+v, %w", st.MQTT, err)
 		}
@@ -286,13 +287,13 @@ func TestDoctorOfBroker(t *testing.T) {
 	}
 	a.Proc.Kill()
 
-	with := func(settings ...string) Report {
+	with := func(settings ...string) harness.Report {
 		x := *a
 		x.Env = append(slices.Clone(a.Env), settings...)
 		return x.Doctor()
 	}
 	b.Write("wrong", "guess\n")
-	stranger := NewBroker(t, net, 2, true) // has another certificate authority
+	stranger := harness.NewBroker(t, net, 2, true) // has another certificate authority
 	for name, c := range map[string]struct{ setting, words string }{
 		"password":  {"EDGERAFT_MQTT_PASSWORD_FILE=" + b.Path("wrong"), "mosquitto_passwd"},
 		"authority": {"EDGERAFT_MQTT_CA_FILE=" + stranger.Path("ca.pem"), "mqtt.ca_file"},
@@ -306,16 +307,16 @@ func TestDoctorOfBroker(t *testing.T) {
 	}
 	b.Proc.Kill()
 	with().Must(t, "broker", "error", "start the broker")
-	acl := ACLOfDocs(t)
+	acl := harness.ACLOfDocs(t)
 	b.Write("acl", strings.Replace(acl, "topic readwrite edgeraft/default/all", "topic write edgeraft/default/all", 1))
 	b.Start()
-	lab.Eventually(t, "what is sent to all cannot be read", 20*time.Second*Slowness, func() error {
+	lab.Eventually(t, "what is sent to all cannot be read", 20*time.Second*harness.Slowness, func() error {
 		return with().Lacks("broker", "error", "to receive what is published to edgeraft/default/all")
 	})
 	b.Proc.Kill()
 	b.Write("acl", strings.Replace(acl, "pattern write edgeraft/default/p/%c", "", 1))
 	b.Start()
-	lab.Eventually(t, "presence cannot be told", 20*time.Second*Slowness, func() error {
+	lab.Eventually(t, "presence cannot be told", 20*time.Second*harness.Slowness, func() error {
 		return with().Lacks("broker", "error", "to publish to edgeraft/default/p/doctor-")
 	})
 }

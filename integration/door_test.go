@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
@@ -12,12 +13,12 @@ import (
 func TestJoinThroughAFollower(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 4)
-	c := NewCluster(t, net, PeersOf(3)...)
+	c := harness.NewCluster(t, net, harness.PeersOf(3)...)
 	c.Form()
 	leader := c.AwaitLeader(c.Agents)
 	follower := c.Others(leader)[0]
 	door := net.Addr(follower.Number) + ":7521"
-	fresh := NewAgent(t, net, 4, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS="+door)
+	fresh := harness.NewAgent(t, net, 4, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS="+door)
 	net.ClientIsolation(true, leader.Number, fresh.Number)
 	clustertest.Join(t, fresh, leader.Must("invite"))
 	fresh.Start()

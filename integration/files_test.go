@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -27,7 +28,7 @@ var (
 )
 
 // changeFolder writes or removes a random file.
-func changeFolder(c *Folders, r *rand.Rand, a *Agent, number int) {
+func changeFolder(c *harness.Folders, r *rand.Rand, a *harness.Agent, number int) {
 	name := filepath.Join(c.Dirs[a], fmt.Sprintf("folder-%d/file-%d", r.IntN(3), r.IntN(4)))
 	if r.IntN(5) == 0 {
 		if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -48,8 +49,8 @@ func changeFolder(c *Folders, r *rand.Rand, a *Agent, number int) {
 // all folders are equal.
 func TestSyncedFolders(t *testing.T) {
 	t.Parallel()
-	c := NewFolders(t, *syncDevices)
-	c.Args = func(a *Agent) []string {
+	c := harness.NewFolders(t, *syncDevices)
+	c.Args = func(a *harness.Agent) []string {
 		return []string{"sync", c.Dirs[a], "--name", "app", "--then", "echo ran > " + filepath.Join(a.Dir, "then")}
 	}
 	for _, a := range c.Agents {
@@ -86,7 +87,7 @@ func TestSyncedFolders(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	lab.Eventually(t, "all folders are alike", 120*time.Second*Slowness, func() error {
+	lab.Eventually(t, "all folders are alike", 120*time.Second*harness.Slowness, func() error {
 		want := folderContent(c, c.Agents[0], false)
 		for _, a := range c.Agents {
 			got := folderContent(c, a, false)
@@ -98,7 +99,7 @@ func TestSyncedFolders(t *testing.T) {
 	})
 	for _, a := range c.Agents {
 		// The command runs only after the files are in place.
-		lab.Eventually(t, "the command after a change runs on "+a.Name(), 60*time.Second*Slowness, func() error {
+		lab.Eventually(t, "the command after a change runs on "+a.Name(), 60*time.Second*harness.Slowness, func() error {
 			_, err := os.Stat(filepath.Join(a.Dir, "then"))
 			return err
 		})
@@ -107,12 +108,12 @@ func TestSyncedFolders(t *testing.T) {
 }
 
 // awaitSaved waits until the cluster has stored a small file of the lock.
-func awaitSaved(c *Folders, a *Agent, name string) {
+func awaitSaved(c *harness.Folders, a *harness.Agent, name string) {
 	c.T.Helper()
 	sum := sha256.Sum256([]byte(folderContent(c, a, false)[name]))
 	key := ".edgeraft/files/lock/boiler/pieces/" + base64.RawURLEncoding.EncodeToString(sum[:])
-	lab.Eventually(c.T, "the cluster has the file "+name, 60*time.Second*Slowness, func() error {
-		ctx, cancel := context.WithTimeout(c.T.Context(), time.Second*Slowness)
+	lab.Eventually(c.T, "the cluster has the file "+name, 60*time.Second*harness.Slowness, func() error {
+		ctx, cancel := context.WithTimeout(c.T.Context(), time.Second*harness.Slowness)
 		defer cancel()
 		_, err := a.Client.Get(ctx, key, client.GetOptions{})
 		return err
@@ -123,9 +124,9 @@ func awaitSaved(c *Folders, a *Agent, name string) {
 // the dead device are kept aside there.
 func TestLockedFiles(t *testing.T) {
 	t.Parallel()
-	c := NewFolders(t, 3)
-	c.Args = func(a *Agent) []string {
-		return []string{"lock", "--restart", "--ttl", LockTTL.String(), "--files", c.Dirs[a], "boiler", "--",
+	c := harness.NewFolders(t, 3)
+	c.Args = func(a *harness.Agent) []string {
+		return []string{"lock", "--restart", "--ttl", harness.LockTTL.String(), "--files", c.Dirs[a], "boiler", "--",
 			"sh", "-c", `echo "$1" >> "$0/runs"; exec sleep 1000`, c.Dirs[a], a.Name()}
 	}
 	for _, a := range c.Agents {
@@ -134,10 +135,10 @@ func TestLockedFiles(t *testing.T) {
 	var runs []string
 	// next waits until the program has run once more with the files of its last run, and until the
 	// cluster has stored them.
-	next := func() *Agent {
+	next := func() *harness.Agent {
 		t.Helper()
-		var owner *Agent
-		lab.Eventually(t, "the program runs with its files", 60*time.Second*Slowness, func() error {
+		var owner *harness.Agent
+		lab.Eventually(t, "the program runs with its files", 60*time.Second*harness.Slowness, func() error {
 			for _, a := range c.Agents {
 				lines := strings.Fields(folderContent(c, a, false)["runs"])
 				if len(lines) == len(runs)+1 && slices.Equal(lines[:len(runs)], runs) && lines[len(runs)] == a.Name() {

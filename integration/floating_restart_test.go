@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -14,12 +15,12 @@ import (
 func TestRestartedProgramHasItsAddress(t *testing.T) {
 	t.Parallel()
 	const ip, starts = "10.77.0.50", 4
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	seen := filepath.Join(t.TempDir(), "seen")
 	a.Net.Start(a.Number, lab.Command{Name: "the wrapper", Env: a.Env, Args: a.CommandLine(
 		"lock", "--restart", "--ttl", "5s", "--ip", ip+"/24", "web", "--", "sh", "-c", `ip -brief -4 address show eth0 >>"$0"`, seen)})
 	var text []byte
-	lab.Eventually(t, "the program has been restarted", 10*LockTTL*Slowness, func() error {
+	lab.Eventually(t, "the program has been restarted", 10*harness.LockTTL*harness.Slowness, func() error {
 		if text, _ = os.ReadFile(seen); strings.Count(string(text), "\n") < starts {
 			return fmt.Errorf("it has seen %q", text)
 		}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -20,22 +21,22 @@ func TestFloatingAddress(t *testing.T) {
 	lab.NeedCommand(t, "ping", "iputils-ping")
 	const visitor, ip = 4, "10.77.0.50"
 	net := lab.New(t, visitor)
-	c := &Cluster{T: t, Net: net}
+	c := &harness.Cluster{T: t, Net: net}
 	for i := range 3 {
-		c.Agents = append(c.Agents, NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521",
+		c.Agents = append(c.Agents, harness.NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521",
 			"EDGERAFT_TIMING_HEARTBEAT=200ms", "EDGERAFT_TIMING_ELECTION=1s"))
 	}
 	c.Form()
-	wrappers := map[*Agent]*lab.Process{}
+	wrappers := map[*harness.Agent]*lab.Process{}
 	for _, a := range c.Agents {
 		wrappers[a] = net.Start(a.Number, lab.Command{Name: "the wrapper of " + a.Name(), Env: a.Env,
-			Args: append(slices.Clone(Program), "lock", "--restart", "--ttl", LockTTL.String(), "--ip", ip+"/24", "web", "--", "sleep", "1000")})
+			Args: append(slices.Clone(harness.Program), "lock", "--restart", "--ttl", harness.LockTTL.String(), "--ip", ip+"/24", "web", "--", "sleep", "1000")})
 	}
 	in := func(device int, argv ...string) (string, error) {
 		out, err := exec.Command("ip", append([]string{"netns", "exec", net.Namespace(device)}, argv...)...).CombinedOutput()
 		return string(out), err
 	}
-	holders := func() (all []*Agent) {
+	holders := func() (all []*harness.Agent) {
 		for _, a := range c.Agents {
 			if out, err := in(a.Number, "ip", "-4", "addr", "show", "dev", "eth0"); err != nil {
 				t.Fatal(err)
@@ -45,9 +46,9 @@ func TestFloatingAddress(t *testing.T) {
 		}
 		return all
 	}
-	reached := func(not *Agent) (holder *Agent) {
+	reached := func(not *harness.Agent) (holder *harness.Agent) {
 		t.Helper()
-		lab.Eventually(t, ip+" is reached", 10*LockTTL*Slowness, func() error {
+		lab.Eventually(t, ip+" is reached", 10*harness.LockTTL*harness.Slowness, func() error {
 			now := holders()
 			if len(now) != 1 || now[0] == not {
 				return fmt.Errorf("%d devices have it", len(now))
@@ -66,7 +67,7 @@ func TestFloatingAddress(t *testing.T) {
 		t.Errorf("edgeraft locks says %q", out)
 	}
 	for address, want := range map[string]string{ip: "it belongs to web", net.Addr(first.Number): "own address"} {
-		argv := slices.Concat([]string{"env"}, first.Env, Program, []string{"lock", "--ip", address, "other", "--", "true"})
+		argv := slices.Concat([]string{"env"}, first.Env, harness.Program, []string{"lock", "--ip", address, "other", "--", "true"})
 		if out, err := in(first.Number, argv...); err == nil || !strings.Contains(out, want) {
 			t.Errorf("lock --ip %s: %v: %s", address, err, out)
 		}
@@ -83,7 +84,7 @@ func TestFloatingAddress(t *testing.T) {
 // The interface is chosen when the lock is acquired, and again while the program runs.
 func TestVirtualIPChangesItsInterface(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	ip := func(commands string) string {
 		cmd := exec.Command("ip", "-n", a.Net.Namespace(a.Number), "-batch", "-")
 		cmd.Stdin = strings.NewReader(commands)
@@ -97,7 +98,7 @@ func TestVirtualIPChangesItsInterface(t *testing.T) {
 		ip(fmt.Sprintf("link add %s up type veth peer name %[1]s-far\nlink set %[1]s-far up\naddr add %s dev %[1]s\n", link, address))
 	}
 	awaitOn := func(link string) {
-		lab.Eventually(t, "only "+link+" has the address", time.Minute*Slowness, func() error {
+		lab.Eventually(t, "only "+link+" has the address", time.Minute*harness.Slowness, func() error {
 			if out := ip("addr show to 10.78.0.5\n"); strings.Count(out, "inet ") != 1 || !strings.Contains(out, link) {
 				return errors.New(out)
 			}
@@ -109,7 +110,7 @@ func TestVirtualIPChangesItsInterface(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &Cluster{T: t, Agents: []*Agent{a}}
+	c := &harness.Cluster{T: t, Agents: []*harness.Agent{a}}
 	if err := a.Client.Drain(t.Context(), status.Node.ID, true); err != nil {
 		t.Fatal(err)
 	}

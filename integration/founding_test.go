@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/seal"
 )
@@ -50,7 +51,7 @@ func newStory(seed uint64) *story {
 //	go test ./integration -run 'Founding$' -v -timeout 0 -foundings 60 -undisturbed
 func TestFounding(t *testing.T) {
 	t.Parallel()
-	NeedMulticast(t)
+	harness.NeedMulticast(t)
 	net := lab.New(t, 9)
 	took := map[int][]time.Duration{}
 	for i := range *foundings {
@@ -79,9 +80,9 @@ func TestFounding(t *testing.T) {
 // cluster.
 func found(t *testing.T, net *lab.Network, s *story) time.Duration {
 	key := seal.NewKey()
-	var agents []*Agent
+	var agents []*harness.Agent
 	for i := range s.devices {
-		a := NewAgent(t, net, i+1, fmt.Sprintf("EDGERAFT_BOOTSTRAP_EXPECT=%d", s.expect))
+		a := harness.NewAgent(t, net, i+1, fmt.Sprintf("EDGERAFT_BOOTSTRAP_EXPECT=%d", s.expect))
 		if err := seal.WriteKeyFile(filepath.Join(a.Dir, "cluster.key"), key, false); err != nil {
 			t.Fatal(err)
 		}
@@ -108,7 +109,7 @@ func found(t *testing.T, net *lab.Network, s *story) time.Duration {
 	if !s.quiet {
 		s.disturb(net, agents)
 	}
-	lab.Eventually(t, "one cluster", 3*time.Minute*Slowness, func() error { return oneCluster(agents) })
+	lab.Eventually(t, "one cluster", 3*time.Minute*harness.Slowness, func() error { return oneCluster(agents) })
 	return time.Since(last)
 }
 
@@ -117,7 +118,7 @@ func (s *story) wait(most int) { <-time.After(time.Duration(s.rng.IntN(most)) * 
 
 // disturb partitions the network for a while, or crashes some devices, while they found their
 // cluster.
-func (s *story) disturb(net *lab.Network, agents []*Agent) {
+func (s *story) disturb(net *lab.Network, agents []*harness.Agent) {
 	for range 1 + s.rng.IntN(3) {
 		s.wait(2000)
 		switch s.rng.IntN(3) {
@@ -153,9 +154,9 @@ func TestFoundingSaysWhatItWaitsFor(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
 	key := seal.NewKey()
-	var agents []*Agent
+	var agents []*harness.Agent
 	for i := range 3 {
-		a := NewAgent(t, net, i+1, "EDGERAFT_BOOTSTRAP_EXPECT=3", "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521")
+		a := harness.NewAgent(t, net, i+1, "EDGERAFT_BOOTSTRAP_EXPECT=3", "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521")
 		if err := seal.WriteKeyFile(filepath.Join(a.Dir, "cluster.key"), key, false); err != nil {
 			t.Fatal(err)
 		}
@@ -163,8 +164,8 @@ func TestFoundingSaysWhatItWaitsFor(t *testing.T) {
 	}
 	agents[2].Start()
 	agents[0].Start()
-	for _, a := range []*Agent{agents[0], agents[2]} {
-		lab.Eventually(t, a.Name()+" says that one device is missing", 30*time.Second*Slowness, func() error {
+	for _, a := range []*harness.Agent{agents[0], agents[2]} {
+		lab.Eventually(t, a.Name()+" says that one device is missing", 30*time.Second*harness.Slowness, func() error {
 			st, err := a.Status()
 			if err != nil {
 				return err
@@ -182,7 +183,7 @@ func TestFoundingSaysWhatItWaitsFor(t *testing.T) {
 		t.Errorf("init without an agent says %q, %v", out, err)
 	}
 	agents[1].Start()
-	lab.Eventually(t, "one cluster", time.Minute*Slowness, func() error { return oneCluster(agents) })
+	lab.Eventually(t, "one cluster", time.Minute*harness.Slowness, func() error { return oneCluster(agents) })
 
 	// A new device from the same image joins at once.
 	agents[1].Proc.Kill()
@@ -190,5 +191,5 @@ func TestFoundingSaysWhatItWaitsFor(t *testing.T) {
 		t.Fatal(err)
 	}
 	agents[1].Start()
-	lab.Eventually(t, "one cluster, with the device that was flashed again", time.Minute*Slowness, func() error { return oneCluster(agents) })
+	lab.Eventually(t, "one cluster, with the device that was flashed again", time.Minute*harness.Slowness, func() error { return oneCluster(agents) })
 }

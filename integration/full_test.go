@@ -13,6 +13,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -22,16 +23,16 @@ import (
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := &Cluster{T: t, Net: net}
+	c := &harness.Cluster{T: t, Net: net}
 	for i := range 3 {
-		a := NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_LIMITS_LOG_BYTES=134217728",
+		a := harness.NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_LIMITS_LOG_BYTES=134217728",
 			"EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521")
 		a.SmallDisk(48 << 20)
 		c.Agents = append(c.Agents, a)
 	}
 	c.Form()
 	acked := 0
-	put := func(a *Agent) error {
+	put := func(a *harness.Agent) error {
 		_, err := a.Client.Put(t.Context(), fmt.Sprintf("key/%d", acked%50), []byte(strings.Repeat("x", 60_000)), client.PutOptions{})
 		if err == nil {
 			acked++
@@ -44,7 +45,7 @@ func TestFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	first := c.AwaitLeader(c.Agents)
-	room := map[*Agent]func(){first: first.FillDisk()}
+	room := map[*harness.Agent]func(){first: first.FillDisk()}
 	for n := 0; lacksFinding(first, "disk_full") != nil; n++ {
 		if err := put(c.Agents[n%3]); err != nil || n > 1000 {
 			t.Fatalf("put %d, with room on two devices: %v", n, err)
@@ -107,12 +108,12 @@ func TestFullDisk(t *testing.T) {
 // starts when space is free.
 func TestFirstStartOnAFullDisk(t *testing.T) {
 	net := lab.New(t, 1)
-	a := NewAgent(t, net, 1)
+	a := harness.NewAgent(t, net, 1)
 	a.SmallDisk(20 << 20)
 	room := a.FillDisk()
 	for range 2 {
-		p := net.Start(1, lab.Command{Name: "an agent without room", Args: append(Program, "run"), Env: a.Env})
-		if err := p.Wait(20 * time.Second * Slowness); err == nil || !strings.Contains(p.Log(), "16 MiB") || !strings.Contains(p.Log(), "disk is full") {
+		p := net.Start(1, lab.Command{Name: "an agent without room", Args: append(harness.Program, "run"), Env: a.Env})
+		if err := p.Wait(20 * time.Second * harness.Slowness); err == nil || !strings.Contains(p.Log(), "16 MiB") || !strings.Contains(p.Log(), "disk is full") {
 			t.Errorf("it ended with %v: %s", err, p.Log())
 		}
 	}
@@ -133,8 +134,8 @@ func TestFirstStartOnAFullDisk(t *testing.T) {
 	if err := syscall.Mount("", dir, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""); err != nil {
 		t.Fatal(err)
 	}
-	p := net.Start(1, lab.Command{Name: "an agent on a read-only file system", Args: append(Program, "run"), Env: a.Env})
-	if err := p.Wait(20 * time.Second * Slowness); err == nil || !strings.Contains(p.Log(), "read-only") || !strings.Contains(p.Log(), "fsck") {
+	p := net.Start(1, lab.Command{Name: "an agent on a read-only file system", Args: append(harness.Program, "run"), Env: a.Env})
+	if err := p.Wait(20 * time.Second * harness.Slowness); err == nil || !strings.Contains(p.Log(), "read-only") || !strings.Contains(p.Log(), "fsck") {
 		t.Errorf("it ended with %v: %s", err, p.Log())
 	}
 }

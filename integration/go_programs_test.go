@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/edgeraft/edgeraft/integration/harness"
 )
 
 // counterBuild is testdata/counter.go after an edit.
@@ -18,7 +20,7 @@ type counterBuild struct {
 }
 
 // count runs a build, and returns the sums that it prints, and its log.
-func count(a *Agent, b counterBuild, replay string, args ...string) (sums []int, log string) {
+func count(a *harness.Agent, b counterBuild, replay string, args ...string) (sums []int, log string) {
 	cmd := exec.Command(b.binary, append([]string{a.Path("s")}, args...)...)
 	cmd.Env = append(cmd.Environ(), replay)
 	var stderr strings.Builder
@@ -35,10 +37,10 @@ func count(a *Agent, b counterBuild, replay string, args ...string) (sums []int,
 // that the last caller saw, or fails for a reason, with a way out that works.
 func TestEditedGoPrograms(t *testing.T) {
 	t.Parallel()
-	if Emulated() {
+	if harness.Emulated() {
 		t.Skip("not a matter of the processor")
 	}
-	c := ReleasedCluster(t, "")
+	c := harness.ReleasedCluster(t, "")
 	source, err := os.ReadFile("testdata/counter.go")
 	if err != nil {
 		t.Fatal(err)
@@ -83,7 +85,7 @@ func TestEditedGoPrograms(t *testing.T) {
 			seen = sums[len(commands)]
 			last = b
 			if wasCut = len(victims) == 2; wasCut {
-				_ = a.Proc.Wait(10 * time.Second * Slowness) // it reports the signal
+				_ = a.Proc.Wait(10 * time.Second * harness.Slowness) // it reports the signal
 				a.Start()
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -43,7 +44,7 @@ func (l alarmLog) accept() {
 
 func (l alarmLog) await(want ...string) {
 	l.t.Helper()
-	lab.Eventually(l.t, fmt.Sprint("the alarms ", want), 4*time.Minute*Slowness, func() error {
+	lab.Eventually(l.t, fmt.Sprint("the alarms ", want), 4*time.Minute*harness.Slowness, func() error {
 		text, _ := os.ReadFile(l.program + ".log")
 		if !slices.Equal(strings.Fields(string(text)), want) {
 			return fmt.Errorf("they are %q", text)

@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 // awaitContact waits until each device hears all others and commits again. It returns the time that this
 // took.
-func awaitContact(c *Cluster, what string) time.Duration {
+func awaitContact(c *harness.Cluster, what string) time.Duration {
 	c.T.Helper()
 	begin := time.Now()
 	c.AwaitProgress(c.Agents)
@@ -23,7 +24,7 @@ func awaitContact(c *Cluster, what string) time.Duration {
 
 // oneCluster returns nil if all devices are members of one cluster with a leader. Two clusters fail
 // the test at once.
-func oneCluster(agents []*Agent) error {
+func oneCluster(agents []*harness.Agent) error {
 	ids := map[string]bool{}
 	var missing []string
 	for _, a := range agents {
@@ -47,16 +48,16 @@ func oneCluster(agents []*Agent) error {
 	return nil
 }
 
-func awaitFine(c *Cluster) {
+func awaitFine(c *harness.Cluster) {
 	c.T.Helper()
 	c.AwaitScreens("^Everything is fine")
 }
 
 // rolesOf returns the role of each member as one device sees it.
-func rolesOf(c *Cluster, a *Agent) map[string]string {
+func rolesOf(c *harness.Cluster, a *harness.Agent) map[string]string {
 	c.T.Helper()
 	var st api.Status
-	lab.Eventually(c.T, a.Name()+" tells the roles", 30*time.Second*Slowness, func() (err error) {
+	lab.Eventually(c.T, a.Name()+" tells the roles", 30*time.Second*harness.Slowness, func() (err error) {
 		st, err = a.Status()
 		return err
 	})
@@ -69,10 +70,10 @@ func rolesOf(c *Cluster, a *Agent) map[string]string {
 
 // awaitRoles waits until the given devices know the given number of voters, and know that the
 // member none is not a voter.
-func awaitRoles(c *Cluster, on []*Agent, voters int, none, when string) {
+func awaitRoles(c *harness.Cluster, on []*harness.Agent, voters int, none, when string) {
 	c.T.Helper()
 	for _, a := range on {
-		lab.Eventually(c.T, fmt.Sprintf("%s: %s knows %d voters, and %q is none", when, a.Name(), voters, none), 60*time.Second*Slowness, func() error {
+		lab.Eventually(c.T, fmt.Sprintf("%s: %s knows %d voters, and %q is none", when, a.Name(), voters, none), 60*time.Second*harness.Slowness, func() error {
 			st, err := a.Status()
 			if err != nil {
 				return err

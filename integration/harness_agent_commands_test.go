@@ -7,10 +7,11 @@ import (
 	"sync"
 
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 )
 
 // lacksFinding returns nil if the status of an agent has a finding with this code.
-func lacksFinding(a *Agent, code string) error {
+func lacksFinding(a *harness.Agent, code string) error {
 	st, err := a.Status()
 	if err != nil {
 		return err
@@ -25,7 +26,7 @@ func lacksFinding(a *Agent, code string) error {
 
 // refuses checks that the agent does not start, that it exits with this code, and that its message
 // has each text of want.
-func refuses(a *Agent, code int, want ...string) {
+func refuses(a *harness.Agent, code int, want ...string) {
 	a.T.Helper()
 	a.Fails([]string{"run"}, code, want...)
 }
@@ -40,7 +41,7 @@ func code(err error) string {
 }
 
 // curl runs curl in the network of a device, and returns the answer with its status.
-func curl(a *Agent, args ...string) string {
+func curl(a *harness.Agent, args ...string) string {
 	a.T.Helper()
 	args = append([]string{"netns", "exec", a.Net.Namespace(a.Number), "curl", "--silent", "--max-time", "20", "--write-out", " %{http_code}"}, args...)
 	out, _ := exec.Command("ip", args...).Output() // without a connection the status is 000
@@ -48,9 +49,9 @@ func curl(a *Agent, args ...string) string {
 }
 
 // doctors runs doctor on all devices at the same time.
-func doctors(c *Cluster) []Report {
+func doctors(c *harness.Cluster) []harness.Report {
 	c.T.Helper()
-	out := make([]Report, len(c.Agents))
+	out := make([]harness.Report, len(c.Agents))
 	var wg sync.WaitGroup
 	for i, a := range c.Agents {
 		wg.Go(func() { out[i] = a.Doctor() })

@@ -30,16 +30,17 @@ exec avahi-daemon -f /run/avahi.conf --no-chroot --no-rlimits --no-drop-root`
 const roleDiscover = "discover"
 
 // discover runs device n of TestDiscovery and prints the discovered devices.
-func discover(args []string) {
+func discover(args []string) error {
 	n, err := strconv.Atoi(args[0])
 	if err != nil {
-		panic(err)
+		return err
 	}
 	err = discovery.Run(context.Background(), discovery.Config{
 		Self: deviceID(n), Cluster: "lab", Port: 7000 + n,
 		Found: func(p discovery.Peer) { fmt.Println("found", p.ID, p.Addr) },
 	})
 	fmt.Println("ended:", err)
+	return nil
 }
 
 func deviceID(n int) raft.NodeID { return raft.NodeIDFrom([10]byte{byte(n)}) }

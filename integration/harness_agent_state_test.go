@@ -13,10 +13,11 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 )
 
 // fillState puts n values of 60,000 bytes, up to 8 at a time.
-func fillState(t *testing.T, a *Agent, n int) {
+func fillState(t *testing.T, a *harness.Agent, n int) {
 	t.Helper()
 	random := rand.NewChaCha8([32]byte{7})
 	value := make([]byte, 60_000)
@@ -27,7 +28,7 @@ func fillState(t *testing.T, a *Agent, n int) {
 		slots <- struct{}{}
 		all.Go(func() {
 			defer func() { <-slots }()
-			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute*Slowness)
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute*harness.Slowness)
 			defer cancel()
 			own := append(fmt.Appendf(nil, "%04d", i), value...)
 			for !t.Failed() {
@@ -48,17 +49,17 @@ func fillState(t *testing.T, a *Agent, n int) {
 
 // stateOf lists every key of a device with its index, the size of its value and the first bytes. It
 // is a linearizable read.
-func stateOf(t *testing.T, a *Agent) (state string, err error) {
+func stateOf(t *testing.T, a *harness.Agent) (state string, err error) {
 	t.Helper()
-	err = UntilDecided(t, func() (err error) {
+	err = harness.UntilDecided(t, func() (err error) {
 		state, err = listState(t.Context(), a)
 		return err
 	})
 	return state, err
 }
 
-func listState(ctx context.Context, a *Agent) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute*Slowness)
+func listState(ctx context.Context, a *harness.Agent) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute*harness.Slowness)
 	defer cancel()
 	var out strings.Builder
 	for after := ""; ; {
@@ -97,7 +98,7 @@ func change(f func([]byte) []byte) func(*testing.T, string, string) {
 }
 
 // setupFiles returns the files of a device that only commands change.
-func setupFiles(a *Agent) (text string) {
+func setupFiles(a *harness.Agent) (text string) {
 	paths, _ := filepath.Glob(a.Path("*"))
 	for _, path := range append(paths, a.Path("data/trust"), a.Path("data/joining"), a.Path("data/renamed")) {
 		content, _ := os.ReadFile(path) // of a folder or a socket, only the name counts

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -28,9 +29,9 @@ var (
 
 // busyDatabase is a cluster of a voter and two devices with the data of testdata/busy.py.
 type busyDatabase struct {
-	*Folders
-	keepers       []*Agent
-	voter, holder *Agent
+	*harness.Folders
+	keepers       []*harness.Agent
+	voter, holder *harness.Agent
 	token         uint64
 	control       string
 	listed        map[uint64]replica.Saved // by ID
@@ -39,10 +40,10 @@ type busyDatabase struct {
 func newBusyDatabase(t *testing.T) *busyDatabase {
 	lab.NeedCommand(t, "python3", "python3")
 	lab.NeedCommand(t, "sqlite3", "sqlite3")
-	c := &busyDatabase{Folders: NewFolders(t, 3), control: t.TempDir(), listed: map[uint64]replica.Saved{}}
+	c := &busyDatabase{Folders: harness.NewFolders(t, 3), control: t.TempDir(), listed: map[uint64]replica.Saved{}}
 	c.keepers = c.Agents[:2]
 	c.voter = c.Agents[2]
-	c.Args = func(a *Agent) []string {
+	c.Args = func(a *harness.Agent) []string {
 		return []string{"lock", "--restart", "--ttl", "5s", "--data", c.Dirs[a], "busy", "--", "python3", "testdata/busy.py", "run", c.Dirs[a] + "/db", c.control}
 	}
 	if out, err := exec.Command("python3", "testdata/busy.py", "make", c.Dirs[c.keepers[0]]+"/db", fmt.Sprint(*failoverMB)).CombinedOutput(); err != nil {
@@ -56,9 +57,9 @@ func newBusyDatabase(t *testing.T) *busyDatabase {
 }
 
 // awaitWrites is awaitHolder, and also waits until the program has overwritten pages of the database.
-func (c *busyDatabase) awaitWrites(after uint64, among ...*Agent) {
+func (c *busyDatabase) awaitWrites(after uint64, among ...*harness.Agent) {
 	c.T.Helper()
-	lab.Eventually(c.T, "the program writes", 90*time.Second*Slowness, func() error {
+	lab.Eventually(c.T, "the program writes", 90*time.Second*harness.Slowness, func() error {
 		c.holder, c.token = awaitHolder(c.Folders, "busy", after, among...)
 		_, err := os.Stat(fmt.Sprint(c.control, "/", c.token))
 		return err
@@ -83,12 +84,12 @@ func (c *busyDatabase) list() []replica.Saved {
 }
 
 // awaitHolder waits until a program runs on one of these devices with a token above after, and the others are ready.
-func awaitHolder(c *Folders, name string, after uint64, among ...*Agent) (holder *Agent, token uint64) {
+func awaitHolder(c *harness.Folders, name string, after uint64, among ...*harness.Agent) (holder *harness.Agent, token uint64) {
 	c.T.Helper()
-	lab.Eventually(c.T, name+" runs, with ready standbys", 90*time.Second*Slowness, func() error {
+	lab.Eventually(c.T, name+" runs, with ready standbys", 90*time.Second*harness.Slowness, func() error {
 		status, err := among[0].Status()
 		s, _ := service.Find(status.Services, name)
-		unready := slices.DeleteFunc(slices.Clone(among), func(a *Agent) bool {
+		unready := slices.DeleteFunc(slices.Clone(among), func(a *harness.Agent) bool {
 			return slices.ContainsFunc(s.Standbys, func(b api.Standby) bool { return b.DeviceName == a.Name() && b.Ready && b.Data != nil })
 		})
 		if len(unready) != 1 || unready[0].Name() != s.DeviceName || s.State != api.ServiceRunning || s.Token <= after {
@@ -102,14 +103,14 @@ func awaitHolder(c *Folders, name string, after uint64, among ...*Agent) (holder
 	return holder, token
 }
 
-func prints(a *Agent, want string, args ...string) {
+func prints(a *harness.Agent, want string, args ...string) {
 	a.T.Helper()
 	if out, err := a.CLI("", args...); !strings.Contains(fmt.Sprint(out, err), want) {
 		a.T.Fatalf("%v does not say %q: %s%v", args, want, out, err)
 	}
 }
 
-func savedStates(a *Agent, name string) []replica.Saved {
+func savedStates(a *harness.Agent, name string) []replica.Saved {
 	a.T.Helper()
 	var list struct{ History []replica.Saved }
 	if err := json.Unmarshal([]byte(a.Must("data", "list", "--json", name)), &list); err != nil {
@@ -118,13 +119,13 @@ func savedStates(a *Agent, name string) []replica.Saved {
 	return list.History
 }
 
-func runSync(c *Folders, a *Agent) {
-	c.Proc[a] = c.Net.Start(a.Number, lab.Command{Name: "the files of " + a.Name(), Env: a.Env, Args: append(slices.Clone(Program), c.Args(a)...)})
+func runSync(c *harness.Folders, a *harness.Agent) {
+	c.Proc[a] = c.Net.Start(a.Number, lab.Command{Name: "the files of " + a.Name(), Env: a.Env, Args: append(slices.Clone(harness.Program), c.Args(a)...)})
 }
 
 // folderContent returns all files of a device's folder by path. If aside is true, it returns the replaced
 // versions instead.
-func folderContent(c *Folders, a *Agent, aside bool) map[string]string {
+func folderContent(c *harness.Folders, a *harness.Agent, aside bool) map[string]string {
 	all := map[string]string{}
 	start := c.Dirs[a]
 	if aside {
@@ -148,13 +149,13 @@ func folderContent(c *Folders, a *Agent, aside bool) map[string]string {
 
 // missedWrite is a service of release 0.4 with a holder and a standby.
 type missedWrite struct {
-	*Folders
-	holder, standby *Agent
+	*harness.Folders
+	holder, standby *harness.Agent
 	token           uint64
 }
 
 func newMissedWrite(t *testing.T) *missedWrite {
-	c := &missedWrite{Folders: &Folders{Cluster: ReleasedCluster(t, lab.FourthRelease), Dirs: map[*Agent]string{}, Proc: map[*Agent]*lab.Process{}}}
+	c := &missedWrite{Folders: &harness.Folders{Cluster: harness.ReleasedCluster(t, lab.FourthRelease), Dirs: map[*harness.Agent]string{}, Proc: map[*harness.Agent]*lab.Process{}}}
 	c.holder = c.Agents[0]
 	c.standby = c.Agents[1]
 	c.Dirs[c.holder] = t.TempDir()
@@ -167,17 +168,17 @@ func newMissedWrite(t *testing.T) *missedWrite {
 	return c
 }
 
-func (c *missedWrite) wrap(a *Agent) {
+func (c *missedWrite) wrap(a *harness.Agent) {
 	args := a.CommandLine("lock", "--restart", "--data", c.Dirs[a], "notes", "--", "sleep", "1000")
 	c.Proc[a] = c.Net.Start(a.Number, lab.Command{Name: "the notes of " + a.Name(), Env: a.Env, Args: args})
 }
 
 // stop ends a wrapper in order.
-func (c *missedWrite) stop(a *Agent) {
+func (c *missedWrite) stop(a *harness.Agent) {
 	if err := syscall.Kill(c.Proc[a].PID(), syscall.SIGTERM); err != nil {
 		c.T.Fatal(err)
 	}
-	lab.Eventually(c.T, "the wrapper ends", time.Minute*Slowness, func() error {
+	lab.Eventually(c.T, "the wrapper ends", time.Minute*harness.Slowness, func() error {
 		if c.Proc[a].Running() {
 			return errors.New("it runs")
 		}

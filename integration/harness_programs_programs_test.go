@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -28,7 +29,7 @@ type teller struct {
 	answers *bufio.Reader
 }
 
-func startTeller(a *Agent, script string) *teller {
+func startTeller(a *harness.Agent, script string) *teller {
 	a.T.Helper()
 	// The program opens the named pipe for writing too, so that its input never ends.
 	pipe := filepath.Join(a.T.TempDir(), "in")
@@ -53,7 +54,7 @@ func startTeller(a *Agent, script string) *teller {
 
 // ask returns the line with which the program answers.
 func (p *teller) ask(line string) (string, error) {
-	if err := p.out.SetReadDeadline(time.Now().Add(2 * time.Minute * Slowness)); err != nil {
+	if err := p.out.SetReadDeadline(time.Now().Add(2 * time.Minute * harness.Slowness)); err != nil {
 		return "", err
 	}
 	if _, err := fmt.Fprintln(p.in, line); err != nil {
@@ -70,7 +71,7 @@ func (p *teller) kill() {
 }
 
 // compile returns the program of a Go example. With an empty cache that may take longer than an example may run.
-func compile(a *Agent, where, code string) string {
+func compile(a *harness.Agent, where, code string) string {
 	a.T.Helper()
 	binary := filepath.Join(a.T.TempDir(), "main")
 	source := binary + ".go"
@@ -91,14 +92,14 @@ func compile(a *Agent, where, code string) string {
 }
 
 // startPython runs a script in which er is connected to this agent.
-func startPython(a *Agent, script string) *lab.Process {
+func startPython(a *harness.Agent, script string) *lab.Process {
 	const head = "import edgeraft, os, signal, sys\ner = edgeraft.connect(timeout=120)\n"
 	return lab.Start(a.T, lab.Command{Name: "python on " + a.Name(), Args: []string{"python3", "-Buc", head + script},
 		Env: append([]string{"PYTHONPATH=../python"}, a.Env...)})
 }
 
 // awaitExactLines waits until a program has printed these lines and no others.
-func awaitExactLines(t *testing.T, out *Collector, want ...string) {
+func awaitExactLines(t *testing.T, out *harness.Collector, want ...string) {
 	t.Helper()
 	lab.Eventually(t, fmt.Sprintf("the program prints %q", want), time.Minute, func() error {
 		if got := out.String(); got != strings.Join(want, "\n")+"\n" {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -19,7 +20,7 @@ const (
 	smallLog = "EDGERAFT_LIMITS_LOG_BYTES=1048576"
 )
 
-func putOpenAndClose(a *Agent, flags ...string) {
+func putOpenAndClose(a *harness.Agent, flags ...string) {
 	a.T.Helper()
 	for _, value := range []string{"open", "close"} {
 		a.Must(append(append([]string{"queue", "put"}, flags...), testQueue, value)...)
@@ -38,21 +39,21 @@ const (
 )
 
 // work starts a worker on testQueue.
-func work(a *Agent, script string, flags ...string) *lab.Process {
+func work(a *harness.Agent, script string, flags ...string) *lab.Process {
 	args := append([]string{"queue", "work"}, flags...)
 	return a.Run(append(args, testQueue, "--", "sh", "-c", script)...)
 }
 
 // putFragile puts a job that one failure sets aside, and returns its ID.
-func putFragile(a *Agent, value string) string {
+func putFragile(a *harness.Agent, value string) string {
 	a.T.Helper()
 	return a.Must("queue", "put", "--attempts", "1", testQueue, value)
 }
 
 // awaitQueue waits until the only queue has these counts of jobs.
-func awaitQueue(a *Agent, want api.Queue) {
+func awaitQueue(a *harness.Agent, want api.Queue) {
 	a.T.Helper()
-	lab.Eventually(a.T, fmt.Sprintf("the queue is %+v", want), 3*time.Minute*Slowness, func() error {
+	lab.Eventually(a.T, fmt.Sprintf("the queue is %+v", want), 3*time.Minute*harness.Slowness, func() error {
 		all, err := a.Client.Queues(a.T.Context())
 		var got api.Queue
 		for _, q := range all.Queues {
@@ -67,11 +68,11 @@ func awaitQueue(a *Agent, want api.Queue) {
 
 func awaitOutput(t *testing.T, p *lab.Process, words string) {
 	t.Helper()
-	lab.Eventually(t, "the output of a process", time.Minute*Slowness, func() error { return Lacking(p.Log(), words) })
+	lab.Eventually(t, "the output of a process", time.Minute*harness.Slowness, func() error { return harness.Lacking(p.Log(), words) })
 }
 
 // failAll sets all waiting jobs aside. Each must have one attempt left.
-func failAll(a *Agent) {
+func failAll(a *harness.Agent) {
 	a.T.Helper()
 	ctx := a.T.Context()
 	held, err := a.Client.AcquireLock(ctx, "worker", client.AcquireOptions{TTL: 5 * time.Minute})
@@ -91,14 +92,14 @@ func failAll(a *Agent) {
 }
 
 // refusesDowngrade checks that an earlier release stops on the device's data, and leaves it as it is.
-func refusesDowngrade(a *Agent, release string) {
+func refusesDowngrade(a *harness.Agent, release string) {
 	a.T.Helper()
 	a.Proc.Terminate(time.Minute)
 	before := storedData(a)
 	a.Release = lab.ReleaseBinary(a.T, release)
 	a.Proc = a.Net.Start(a.Number, lab.Command{Name: "the earlier release", Args: a.CommandLine("run"), Env: a.Env})
 	err := a.Proc.Wait(time.Minute)
-	if err == nil || a.Proc.Running() || Lacking(a.Proc.Log(), "install the newer edgeraft again") != nil {
+	if err == nil || a.Proc.Running() || harness.Lacking(a.Proc.Log(), "install the newer edgeraft again") != nil {
 		a.T.Fatalf("the earlier release ended with: %v", err)
 	}
 	a.Release = ""
@@ -109,7 +110,7 @@ func refusesDowngrade(a *Agent, release string) {
 }
 
 // storedData describes the data folder. The bytes of log.db are no measure, because each start counts a boot there.
-func storedData(a *Agent) string {
+func storedData(a *harness.Agent) string {
 	a.T.Helper()
 	sums, err := exec.Command("find", a.Path("data"), "-type", "f", "!", "-name", "log.db", "-exec", "sha256sum", "{}", "+").Output()
 	if err != nil {

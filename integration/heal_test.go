@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -16,9 +17,9 @@ import (
 func TestDamagedStorageHeals(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := &Cluster{T: t, Net: net}
+	c := &harness.Cluster{T: t, Net: net}
 	for i := range 3 {
-		c.Agents = append(c.Agents, NewAgent(t, net, i+1,
+		c.Agents = append(c.Agents, harness.NewAgent(t, net, i+1,
 			"EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521"))
 	}
 	c.Form()
@@ -60,10 +61,10 @@ func TestDamagedStorageHeals(t *testing.T) {
 }
 
 // awaitPlace waits until all devices know three voters and no longer list the old ID.
-func awaitPlace(c *Cluster, victim *Agent, old, what string) {
+func awaitPlace(c *harness.Cluster, victim *harness.Agent, old, what string) {
 	c.T.Helper()
 	for _, a := range c.Agents {
-		lab.Eventually(c.T, fmt.Sprintf("%s: %s sees %s in its own place", what, a.Name(), victim.Name()), 90*time.Second*Slowness, func() error {
+		lab.Eventually(c.T, fmt.Sprintf("%s: %s sees %s in its own place", what, a.Name(), victim.Name()), 90*time.Second*harness.Slowness, func() error {
 			st, err := a.Status()
 			if err != nil {
 				return err

@@ -8,13 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 // awaitHistory waits until the output of `edgeraft history` matches a pattern, and returns it.
-func awaitHistory(a *Agent, pattern string) (screen string) {
+func awaitHistory(a *harness.Agent, pattern string) (screen string) {
 	a.T.Helper()
-	lab.Eventually(a.T, "the history of "+a.Name(), time.Minute*Slowness, func() error {
+	lab.Eventually(a.T, "the history of "+a.Name(), time.Minute*harness.Slowness, func() error {
 		screen, _ = a.CLI("", "history") // the agent may still be starting
 		if !regexp.MustCompile(pattern).MatchString(screen) {
 			return fmt.Errorf("no %q in\n%s", pattern, screen)
@@ -26,9 +27,9 @@ func awaitHistory(a *Agent, pattern string) (screen string) {
 
 func TestHistoryTellsOfTheWholeHouse(t *testing.T) {
 	t.Parallel()
-	c := QuietCluster(t)
+	c := harness.QuietCluster(t)
 	survivor := c.Agents[0]
-	c.Net.Start(survivor.Number, lab.Command{Name: "wiki", Env: survivor.Env, Args: append(slices.Clone(Program), "lock", "--restart", "wiki", "--", "false")})
+	c.Net.Start(survivor.Number, lab.Command{Name: "wiki", Env: survivor.Env, Args: append(slices.Clone(harness.Program), "lock", "--restart", "wiki", "--", "false")})
 	awaitHistory(survivor, "wiki: still failing")
 
 	for _, a := range c.Others(survivor) {

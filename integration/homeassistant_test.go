@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -18,19 +19,19 @@ func TestHomeAssistant(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "mosquitto_sub", "mosquitto-clients")
 	net := lab.New(t, 4)
-	b := NewBroker(t, net, 4, false)
-	c := &Cluster{T: t, Net: net}
+	b := harness.NewBroker(t, net, 4, false)
+	c := &harness.Cluster{T: t, Net: net}
 	for i := range 3 {
-		c.Agents = append(c.Agents, NewAgent(t, net, i+1, "EDGERAFT_HOME_ASSISTANT=mqtt://anyone:secret@"+net.Addr(4)))
+		c.Agents = append(c.Agents, harness.NewAgent(t, net, i+1, "EDGERAFT_HOME_ASSISTANT=mqtt://anyone:secret@"+net.Addr(4)))
 	}
-	DetectRaces(c.Agents...)
-	FormOf(t, c.Agents...)
+	harness.DetectRaces(c.Agents...)
+	harness.FormOf(t, c.Agents...)
 	b.Start()
 	leader := c.AwaitLeader(c.Agents)
 	other := c.Others(leader)[0]
-	boiler := net.Start(other.Number, lab.Command{Name: "a service", Args: append(Program[:len(Program):len(Program)], "lock", "boiler", "--", "sleep", "1000"), Env: other.Env})
+	boiler := net.Start(other.Number, lab.Command{Name: "a service", Args: append(harness.Program[:len(harness.Program):len(harness.Program)], "lock", "boiler", "--", "sleep", "1000"), Env: other.Env})
 	const service = "service-626f696c6572" // boiler in hexadecimal digits
-	id := map[*Agent]string{}
+	id := map[*harness.Agent]string{}
 	for _, a := range c.Agents {
 		st, err := a.Status()
 		if err != nil {
@@ -46,7 +47,7 @@ func TestHomeAssistant(t *testing.T) {
 	boiler.Kill()
 	awaitHome(b, map[string]any{service + "-state": "stopped", service + "-device": "no device"})
 
-	var available Collector
+	var available harness.Collector
 	net.Start(4, lab.Command{Name: "a subscriber", Args: []string{"mosquitto_sub", "-h", "127.0.0.1", "-t", "edgeraft/default/home/available"}, Stdout: &available})
 	leader.Proc.Kill()
 	next := c.AwaitLeader(c.Others(leader))
@@ -56,7 +57,7 @@ func TestHomeAssistant(t *testing.T) {
 			a.Proc.Kill()
 		}
 	}
-	lab.Eventually(t, "nothing is available without a majority, and the takeover had no gap", 90*time.Second*Slowness, func() error {
+	lab.Eventually(t, "nothing is available without a majority, and the takeover had no gap", 90*time.Second*harness.Slowness, func() error {
 		if said := strings.Join(available.Lines(), ""); !strings.HasSuffix(said, "offline\n") || strings.Count(said, "offline") != 1 {
 			return fmt.Errorf("%q", said)
 		}

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -33,27 +34,27 @@ func TestBadConfiguration(t *testing.T) {
 		"many problems":      {strings.Repeat("x", 10) + " = 1\n" + manyKeys(200), []string{"more"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := NewLoneAgent(t)
+			a := harness.NewLoneAgent(t)
 			if err := os.WriteFile(a.Path("edgeraft.toml"), []byte(c.text), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			refuses(a, ExitUsage, c.want...)
+			refuses(a, harness.ExitUsage, c.want...)
 			if _, err := os.Stat(a.Path("data")); err == nil {
 				t.Error("it made a data directory all the same")
 			}
 		})
 	}
 	t.Run("a directory", func(t *testing.T) {
-		a := NewLoneAgent(t, "EDGERAFT_CONFIG="+t.TempDir())
-		refuses(a, ExitUsage, "directory")
+		a := harness.NewLoneAgent(t, "EDGERAFT_CONFIG="+t.TempDir())
+		refuses(a, harness.ExitUsage, "directory")
 	})
 	t.Run("no such file", func(t *testing.T) {
-		a := NewLoneAgent(t, "EDGERAFT_CONFIG=/no/such/file")
-		refuses(a, ExitUsage, "/no/such/file")
+		a := harness.NewLoneAgent(t, "EDGERAFT_CONFIG=/no/such/file")
+		refuses(a, harness.ExitUsage, "/no/such/file")
 	})
 	t.Run("an unknown variable", func(t *testing.T) {
-		a := NewLoneAgent(t, "EDGERAFT_DATA_DRI=/x")
-		refuses(a, ExitUsage, "EDGERAFT_DATA_DRI")
+		a := harness.NewLoneAgent(t, "EDGERAFT_DATA_DRI=/x")
+		refuses(a, harness.ExitUsage, "EDGERAFT_DATA_DRI")
 	})
 }
 
@@ -72,7 +73,7 @@ func TestBadDatabase(t *testing.T) {
 	}{
 		"a newer format": {func(t *testing.T, database, _ string) { formatOfTheFuture(t, database) }, []string{"newer edgeraft"}},
 		"the identity of another device": {func(t *testing.T, _, identity string) {
-			other := NewLoneAgent(t)
+			other := harness.NewLoneAgent(t)
 			other.Must("init")
 			file, err := os.ReadFile(other.Path("data/identity"))
 			if err != nil {
@@ -84,21 +85,21 @@ func TestBadDatabase(t *testing.T) {
 		}, []string{"different devices"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := NewLoneAgent(t)
+			a := harness.NewLoneAgent(t)
 			a.Must("init")
 			c.spoil(t, a.Path("data/log.db"), a.Path("data/identity"))
-			refuses(a, ExitNo, append(c.want, a.Path("data"))...)
-			refuses(a, ExitNo, c.want...) // the first refusal must not change the files
+			refuses(a, harness.ExitNo, append(c.want, a.Path("data"))...)
+			refuses(a, harness.ExitNo, c.want...) // the first refusal must not change the files
 		})
 	}
 	t.Run("of another cluster", func(t *testing.T) {
-		a := NewLoneAgent(t)
+		a := harness.NewLoneAgent(t)
 		a.Must("init")
 		a.Env = append(a.Env, "EDGERAFT_CLUSTER=other")
-		refuses(a, ExitNo, `"default"`, `"other"`, "another cluster")
+		refuses(a, harness.ExitNo, `"default"`, `"other"`, "another cluster")
 	})
 	t.Run("without its identity file", func(t *testing.T) {
-		a := NewLoneAgent(t)
+		a := harness.NewLoneAgent(t)
 		a.Must("init")
 		before, err := os.ReadFile(a.Path("data/identity"))
 		if err != nil {
@@ -113,11 +114,11 @@ func TestBadDatabase(t *testing.T) {
 		}
 	})
 	t.Run("a file for a directory", func(t *testing.T) {
-		a := NewLoneAgent(t)
+		a := harness.NewLoneAgent(t)
 		if err := os.WriteFile(a.Path("data"), []byte("x"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		refuses(a, ExitNo, a.Path("data"), "directory")
+		refuses(a, harness.ExitNo, a.Path("data"), "directory")
 	})
 }
 
@@ -133,12 +134,12 @@ func TestBadKeyFile(t *testing.T) {
 		"that is a named pipe": {func(path string) error { return errors.Join(os.Remove(path), syscall.Mkfifo(path, 0o600)) }, "regular file"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := NewLoneAgent(t)
+			a := harness.NewLoneAgent(t)
 			a.Must("init")
 			if err := c.spoil(a.Path("cluster.key")); err != nil {
 				t.Fatal(err)
 			}
-			refuses(a, ExitNo, a.Path("cluster.key"), c.want)
+			refuses(a, harness.ExitNo, a.Path("cluster.key"), c.want)
 		})
 	}
 }
@@ -146,7 +147,7 @@ func TestBadKeyFile(t *testing.T) {
 // A second agent cannot use the data directory, the socket or the port of another process. The
 // first process continues.
 func TestTwoAgents(t *testing.T) {
-	first := NewLoneAgent(t)
+	first := harness.NewLoneAgent(t)
 	first.Must("init")
 	first.StartAlone()
 	port, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -163,32 +164,32 @@ func TestTwoAgents(t *testing.T) {
 		"on one port":           {[]string{"EDGERAFT_UDP_LISTEN=" + port.LocalAddr().String()}, "udp.listen"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			second := NewLoneAgent(t)
+			second := harness.NewLoneAgent(t)
 			second.Must("init")
 			second.Env = append(second.Env, c.settings...)
-			refuses(second, ExitNo, c.want)
+			refuses(second, harness.ExitNo, c.want)
 			if _, err := first.Propose("the first still works"); err != nil {
 				t.Error(err)
 			}
 		})
 	}
-	first.Proc.Terminate(10 * time.Second * Slowness)
+	first.Proc.Terminate(10 * time.Second * harness.Slowness)
 }
 
 func TestSocketPaths(t *testing.T) {
 	const longest = 107 // in bytes, unix(7)
-	place := func(t *testing.T, length int) *Agent {
+	place := func(t *testing.T, length int) *harness.Agent {
 		dir, err := os.MkdirTemp("", "er") // the test's own directory may have too long a path
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { os.RemoveAll(dir) })
 		path := filepath.Join(dir, strings.Repeat("s", length-len(dir)-1))
-		return NewLoneAgent(t, "EDGERAFT_SOCKET="+path)
+		return harness.NewLoneAgent(t, "EDGERAFT_SOCKET="+path)
 	}
-	put := func(a *Agent) {
-		a.Proc = lab.Start(a.T, lab.Command{Name: "the agent", Args: append(Program, "run"), Env: a.Env})
-		lab.Eventually(a.T, "the agent commits", 10*time.Second*Slowness, func() error {
+	put := func(a *harness.Agent) {
+		a.Proc = lab.Start(a.T, lab.Command{Name: "the agent", Args: append(harness.Program, "run"), Env: a.Env})
+		lab.Eventually(a.T, "the agent commits", 10*time.Second*harness.Slowness, func() error {
 			_, err := a.CLI("", "put", "a", "b")
 			return err
 		})
@@ -199,10 +200,10 @@ func TestSocketPaths(t *testing.T) {
 		put(a)
 	})
 	t.Run("one byte longer", func(t *testing.T) {
-		refuses(place(t, longest+1), ExitUsage, "107")
+		refuses(place(t, longest+1), harness.ExitUsage, "107")
 	})
 	t.Run("in the data directory, and again after a kill", func(t *testing.T) {
-		a := NewLoneAgent(t)
+		a := harness.NewLoneAgent(t)
 		a.Env = append(a.Env, "EDGERAFT_SOCKET="+a.Path("data/s"))
 		a.Must("init")
 		put(a)
@@ -210,17 +211,17 @@ func TestSocketPaths(t *testing.T) {
 		put(a)
 	})
 	t.Run("a file in its place", func(t *testing.T) {
-		a := NewLoneAgent(t)
+		a := harness.NewLoneAgent(t)
 		if err := os.WriteFile(a.Path("s"), []byte("precious"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		refuses(a, ExitNo, "not a socket")
+		refuses(a, harness.ExitNo, "not a socket")
 		if b, err := os.ReadFile(a.Path("s")); err != nil || string(b) != "precious" {
 			t.Errorf("the file is %q now, %v", b, err)
 		}
 	})
 	t.Run("something else answers", func(t *testing.T) {
-		a := NewLoneAgent(t)
+		a := harness.NewLoneAgent(t)
 		l, err := net.Listen("unix", a.Path("s"))
 		if err != nil {
 			t.Fatal(err)
@@ -228,7 +229,7 @@ func TestSocketPaths(t *testing.T) {
 		server := &http.Server{Handler: http.NotFoundHandler()}
 		defer server.Close()
 		go func() { _ = server.Serve(l) }() // returns ErrServerClosed
-		refuses(a, ExitNo, "serving this socket")
-		a.Fails([]string{"status"}, ExitNo, "is the socket an edgeraft agent's?")
+		refuses(a, harness.ExitNo, "serving this socket")
+		a.Fails([]string{"status"}, harness.ExitNo, "is the socket an edgeraft agent's?")
 	})
 }

@@ -10,11 +10,13 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"github.com/edgeraft/edgeraft/integration/harness"
 )
 
 // The neighbour is this test binary in another network namespace.
 func init() {
-	if os.Getenv(EnvRole) != roleNeighbour {
+	if os.Getenv(harness.EnvRole) != roleNeighbour {
 		return
 	}
 	if err := neighbour(os.Args[1], os.Args[2:]); err != nil {

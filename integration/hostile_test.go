@@ -19,13 +19,14 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/seal"
 )
 
 // siege is a cluster under load, with an attacker on the same network.
 type siege struct {
-	*Cluster
+	*harness.Cluster
 	dir      string
 	captured [][]byte
 	files    int
@@ -50,7 +51,7 @@ func (s *siege) attack(rounds int, datagrams [][]byte, targets ...string) *lab.P
 		}
 	}
 	p := s.Net.Start(neighbourDevice, lab.Command{Name: "the neighbour",
-		Args: append([]string{os.Args[0], "send", fmt.Sprint(rounds), file}, targets...), Env: []string{EnvRole + "=" + roleNeighbour}})
+		Args: append([]string{os.Args[0], "send", fmt.Sprint(rounds), file}, targets...), Env: []string{harness.EnvRole + "=" + roleNeighbour}})
 	if rounds > 0 {
 		if err := p.Wait(30 * time.Second); err != nil {
 			s.T.Fatalf("the neighbour: %v\n%s", err, p.Log())
@@ -74,7 +75,7 @@ func (s *siege) attackFrom(source string, datagrams [][]byte) {
 	for _, a := range s.Agents {
 		argv = append(argv, fmt.Sprintf("%s:%d", s.Net.Addr(a.Number), agentPort))
 	}
-	p := s.Net.Start(neighbourDevice, lab.Command{Name: "the neighbour", Args: argv, Env: []string{EnvRole + "=" + roleNeighbour}})
+	p := s.Net.Start(neighbourDevice, lab.Command{Name: "the neighbour", Args: argv, Env: []string{harness.EnvRole + "=" + roleNeighbour}})
 	if err := p.Wait(30 * time.Second); err != nil {
 		s.T.Fatalf("the neighbour: %v\n%s", err, p.Log())
 	}
@@ -85,7 +86,7 @@ func (s *siege) listen(enough int) {
 	s.T.Helper()
 	file := filepath.Join(s.dir, "captured")
 	p := s.Net.Start(1, lab.Command{Name: "the eavesdropper", Args: []string{os.Args[0], "capture", file},
-		Env: []string{EnvRole + "=" + roleNeighbour}})
+		Env: []string{harness.EnvRole + "=" + roleNeighbour}})
 	defer p.Kill()
 	lab.Eventually(s.T, "traffic is captured", 30*time.Second, func() error {
 		content, err := os.ReadFile(file)
@@ -153,23 +154,23 @@ func (s *siege) unharmed(after string) {
 }
 
 // memory returns the resident memory of an agent in bytes.
-func (s *siege) memory(a *Agent) int {
+func (s *siege) memory(a *harness.Agent) int {
 	s.T.Helper()
 	return int(lab.Numbers(s.T, fmt.Sprintf("/proc/%d/status", a.Proc.PID()))["VmRSS"][0]) << 10
 }
 
 // An attacker on the same network without the key cannot harm the cluster.
 func TestHostileNeighbour(t *testing.T) {
-	if Emulated() {
+	if harness.Emulated() {
 		t.Skip("NOT TESTED: multicast does not work under user-mode emulation, and memory is the emulator's")
 	}
 	n := lab.New(t, neighbourDevice)
-	s := &siege{Cluster: &Cluster{T: t, Net: n}, dir: t.TempDir()}
+	s := &siege{Cluster: &harness.Cluster{T: t, Net: n}, dir: t.TempDir()}
 	for i := range neighbourDevice - 1 {
-		s.Agents = append(s.Agents, NewAgent(t, n, i+1))
+		s.Agents = append(s.Agents, harness.NewAgent(t, n, i+1))
 	}
 	s.Form()
-	s.Load = StartLoad(t, s.Agents)
+	s.Load = harness.StartLoad(t, s.Agents)
 	s.AwaitProgress(s.Agents)
 	s.listen(200)
 
@@ -244,14 +245,14 @@ func (s *siege) replayed() {
 // strangers starts agents with another key, and with another cluster name.
 func (s *siege) strangers() {
 	seeds := "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521"
-	otherKey := NewAgent(s.T, s.Net, neighbourDevice, seeds)
+	otherKey := harness.NewAgent(s.T, s.Net, neighbourDevice, seeds)
 	key := otherKey.Must("keygen")
 	if _, err := otherKey.CLI(key, "join"); err != nil {
 		s.T.Fatal(err)
 	}
 	s.stranger("an agent with another key", "stranger", otherKey)
 
-	otherName := NewAgent(s.T, s.Net, neighbourDevice, seeds, "EDGERAFT_CLUSTER=other")
+	otherName := harness.NewAgent(s.T, s.Net, neighbourDevice, seeds, "EDGERAFT_CLUSTER=other")
 	ours, err := os.ReadFile(filepath.Join(s.Agents[0].Dir, "cluster.key"))
 	if err != nil {
 		s.T.Fatal(err)
@@ -262,7 +263,7 @@ func (s *siege) strangers() {
 	s.stranger("an agent of another cluster name", "other_name", otherName)
 }
 
-func (s *siege) stranger(what, code string, a *Agent) {
+func (s *siege) stranger(what, code string, a *harness.Agent) {
 	s.T.Helper()
 	before := s.dropped("invitation", "auth")
 	a.Start()

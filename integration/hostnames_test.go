@@ -9,6 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -24,7 +25,7 @@ func answerWith(addr string) dns.HandlerFunc {
 	}
 }
 
-func awaitLogin(b *Broker) {
+func awaitLogin(b *harness.Broker) {
 	b.T.Helper()
 	lab.Eventually(b.T, "a device logs in", 30*time.Second, func() error {
 		if log := b.Proc.Log(); !strings.Contains(log, "New client connected") {
@@ -42,9 +43,9 @@ func TestBrokerBehindDeadNameServers(t *testing.T) {
 	second := net.ListenDNS(2)
 	go func() { _ = dns.ActivateAndServe(nil, second, answerWith(net.Addr(2))) }() // it ends with the socket
 	net.UseNameServers(1, 3, 2)
-	b := NewBroker(t, net, 2, false)
+	b := harness.NewBroker(t, net, 2, false)
 	b.Start()
-	a := NewAgent(t, net, 1, "EDGERAFT_TRANSPORTS=mqtt", "EDGERAFT_MQTT_BROKERS=mqtt://broker.office.local")
+	a := harness.NewAgent(t, net, 1, "EDGERAFT_TRANSPORTS=mqtt", "EDGERAFT_MQTT_BROKERS=mqtt://broker.office.local")
 	a.Start()
 	a.Must("init")
 	awaitLogin(b)
@@ -57,7 +58,7 @@ func TestBrokerBehindDeadNameServers(t *testing.T) {
 
 func TestNamesOfAvahi(t *testing.T) {
 	t.Parallel()
-	NeedMulticast(t)
+	harness.NeedMulticast(t)
 	lab.NeedCommand(t, "avahi-daemon", "avahi-daemon")
 	lab.NeedCommand(t, "dbus-daemon", "dbus")
 	net := lab.New(t, 3)
@@ -73,9 +74,9 @@ func TestNamesOfAvahi(t *testing.T) {
 		}
 		return nil
 	})
-	b := NewBroker(t, net, 1, true)
+	b := harness.NewBroker(t, net, 1, true)
 	b.Start()
-	c := NewCluster(t, net, append(b.Settings("udp,mqtt"),
+	c := harness.NewCluster(t, net, append(b.Settings("udp,mqtt"),
 		"EDGERAFT_MQTT_BROKERS=mqtts://avahi-host.local", "EDGERAFT_PEERS=avahi-host.local", "EDGERAFT_DISCOVERY=off")...)
 	c.Form()
 	// The certificate holds only the address. So TLS refuses the broker, and the cluster has formed by peers.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -18,7 +19,7 @@ import (
 func TestIdempotencyKeys(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := NewCluster(t, net)
+	c := harness.NewCluster(t, net)
 	c.Form()
 	key := mustKey(t, c.Agents[0])
 	first := keyedPut(c, c.Agents[0], key, "paid", "5")
@@ -68,9 +69,9 @@ func TestIdempotencyKeys(t *testing.T) {
 }
 
 // keyedPut repeats a put with a key until it is answered, and returns the index.
-func keyedPut(c *Cluster, a *Agent, key client.Key, name, value string) (index uint64) {
+func keyedPut(c *harness.Cluster, a *harness.Agent, key client.Key, name, value string) (index uint64) {
 	c.T.Helper()
-	ctx, cancel := context.WithTimeout(c.T.Context(), 60*time.Second*Slowness)
+	ctx, cancel := context.WithTimeout(c.T.Context(), 60*time.Second*harness.Slowness)
 	defer cancel()
 	err := a.Client.Retry(ctx, key, func(ctx context.Context, keyed *client.Client) (err error) {
 		index, err = keyed.Put(ctx, name, []byte(value), client.PutOptions{})
@@ -86,21 +87,21 @@ func keyedPut(c *Cluster, a *Agent, key client.Key, name, value string) (index u
 // device. The first wait is so short that many answers are lost.
 func answerTimeout(try int) time.Duration {
 	if try == 0 {
-		return 2 * time.Millisecond * Slowness
+		return 2 * time.Millisecond * harness.Slowness
 	}
-	return 40 * time.Millisecond * Slowness
+	return 40 * time.Millisecond * harness.Slowness
 }
 
 // keyedLoad is a load whose proposers repeat a slow proposal on the next device with the same key.
 type keyedLoad struct {
-	*Load
+	*harness.Load
 	lost atomic.Int64 // the number of tries without an answer
 }
 
-func startKeyedLoad(t testing.TB, agents []*Agent) *keyedLoad {
+func startKeyedLoad(t testing.TB, agents []*harness.Agent) *keyedLoad {
 	l := &keyedLoad{}
-	l.Load = StartProposers(t, len(agents), func(ctx context.Context, load *Load, i int) {
-		tick := time.NewTicker(ProposeEvery)
+	l.Load = harness.StartProposers(t, len(agents), func(ctx context.Context, load *harness.Load, i int) {
+		tick := time.NewTicker(harness.ProposeEvery)
 		defer tick.Stop()
 		for seq := 1; ctx.Err() == nil; seq++ {
 			p, on := l.propose(ctx, tick, agents[i:], agents[:i], fmt.Sprintf("keyed load %d %d", i, seq))
@@ -112,9 +113,9 @@ func startKeyedLoad(t testing.TB, agents []*Agent) *keyedLoad {
 
 // propose proposes a command on one device after the other, until a device acknowledges it or the
 // load ends. It returns that device.
-func (l *keyedLoad) propose(ctx context.Context, tick *time.Ticker, first, then []*Agent, command string) (p Proposal, on int) {
+func (l *keyedLoad) propose(ctx context.Context, tick *time.Ticker, first, then []*harness.Agent, command string) (p harness.Proposal, on int) {
 	agents := slices.Concat(first, then)
-	p = Proposal{Command: command, Asked: time.Now(), Outcome: Refused}
+	p = harness.Proposal{Command: command, Asked: time.Now(), Outcome: harness.Refused}
 	key := client.Key{Text: command}
 	for try := 0; ; try++ {
 		select {
@@ -134,11 +135,11 @@ func (l *keyedLoad) propose(ctx context.Context, tick *time.Ticker, first, then 
 		applied, err := a.Client.WithKey(key).Propose(once, []byte(command))
 		cancel()
 		if err == nil {
-			p.Got, p.Outcome, p.Index = time.Now(), Acknowledged, applied.Index
+			p.Got, p.Outcome, p.Index = time.Now(), harness.Acknowledged, applied.Index
 			return p, a.Number
 		}
-		if p.Err = err; OutcomeOf(err) == Unknown {
-			p.Outcome = Unknown
+		if p.Err = err; harness.OutcomeOf(err) == harness.Unknown {
+			p.Outcome = harness.Unknown
 			l.lost.Add(1)
 		}
 	}

@@ -7,11 +7,12 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 // copyCardTo stops the agent, and gives its data directory to other devices.
-func copyCardTo(a *Agent, others ...*Agent) {
+func copyCardTo(a *harness.Agent, others ...*harness.Agent) {
 	a.T.Helper()
 	a.Proc.Kill()
 	for _, other := range others {
@@ -21,7 +22,7 @@ func copyCardTo(a *Agent, others ...*Agent) {
 	}
 }
 
-func currentStatus(a *Agent) api.Status {
+func currentStatus(a *harness.Agent) api.Status {
 	a.T.Helper()
 	st, err := a.Status()
 	if err != nil {
@@ -36,8 +37,8 @@ func TestCopiesOfAnImageFormACluster(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			net := lab.New(t, 4)
-			agents := WithKey(t, net, 4, append(PeersOf(3), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)
-			c := &Cluster{T: t, Net: net, Agents: agents[:3]}
+			agents := harness.WithKey(t, net, 4, append(harness.PeersOf(3), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)
+			c := &harness.Cluster{T: t, Net: net, Agents: agents[:3]}
 			image := agents[3]
 			image.Release = release
 			image.Start()
@@ -58,7 +59,7 @@ func TestCopiesOfAnImageFormACluster(t *testing.T) {
 func TestAnApplicantKeepsItsID(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	agents := WithKey(t, net, 3, append(PeersOf(3), "EDGERAFT_JOIN=manual")...)
+	agents := harness.WithKey(t, net, 3, append(harness.PeersOf(3), "EDGERAFT_JOIN=manual")...)
 	member := agents[0]
 	applicant := agents[1]
 	clone := agents[2]
@@ -86,9 +87,9 @@ func TestAnApplicantKeepsItsID(t *testing.T) {
 // The card is copied after init. No third device could refuse the copy.
 func TestTwinsSaySo(t *testing.T) {
 	t.Parallel()
-	NeedMulticast(t)
+	harness.NeedMulticast(t)
 	net := lab.New(t, 2)
-	c := &Cluster{T: t, Net: net, Agents: WithKey(t, net, 2)}
+	c := &harness.Cluster{T: t, Net: net, Agents: harness.WithKey(t, net, 2)}
 	original := c.Agents[0]
 	clone := c.Agents[1]
 	original.Start()
@@ -111,9 +112,9 @@ func TestTwinsSaySo(t *testing.T) {
 func TestTwinsSaySoThroughABroker(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	b := NewBroker(t, net, 3, true)
+	b := harness.NewBroker(t, net, 3, true)
 	b.Start()
-	agents := WithKey(t, net, 2, b.Settings("mqtt")...)
+	agents := harness.WithKey(t, net, 2, b.Settings("mqtt")...)
 	original := agents[0]
 	clone := agents[1]
 	original.Start()

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 )
 
 // dumped is the output of `log dump`.
@@ -112,7 +113,7 @@ func (a *acks) check(d dumped, before uint64) error {
 // it can, and takes snapshots. Then it reads the database after a kill.
 func TestLogOfARunningAgent(t *testing.T) {
 	t.Parallel()
-	a := NewLoneAgent(t, "EDGERAFT_LIMITS_LOG_BYTES=1048576")
+	a := harness.NewLoneAgent(t, "EDGERAFT_LIMITS_LOG_BYTES=1048576")
 	a.Must("init")
 	a.StartAlone()
 	a.Must("put", "large", strings.Repeat("v", 20<<10)) // waits for leadership, and gives checkpoints their own pages
@@ -134,7 +135,7 @@ func TestLogOfARunningAgent(t *testing.T) {
 	}
 	dumps, refused := 0, 0
 	var st api.Status
-	deadline := time.Now().Add(2 * time.Minute * Slowness)
+	deadline := time.Now().Add(2 * time.Minute * harness.Slowness)
 	for dumps < 15 || st.Storage.Snapshot == 0 {
 		if time.Now().After(deadline) {
 			t.Fatalf("%d dumps in two minutes, %d refused; %+v", dumps, refused, st.Storage)
@@ -207,8 +208,8 @@ func TestLogOfARunningAgent(t *testing.T) {
 	}
 	a.Proc.Kill()
 	change(func(b []byte) []byte { return bytes.ReplaceAll(b, value, bytes.ToUpper(value)) })(t, a.Path("data/log.db"), "")
-	a.Fails([]string{"log", "verify"}, ExitNo, "damaged")
-	a.Fails([]string{"log", "dump"}, ExitNo, "damaged")
+	a.Fails([]string{"log", "verify"}, harness.ExitNo, "damaged")
+	a.Fails([]string{"log", "dump"}, harness.ExitNo, "damaged")
 }
 
 // checkWritten checks the write counters of an agent under load.

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/eclipse/paho.golang/packets"
+
+	"github.com/edgeraft/edgeraft/integration/harness"
 )
 
 const (
@@ -59,7 +61,7 @@ type laxCounts struct {
 // behindProxy makes the agents use a proxy, which takes no freedoms yet. Call it before start.
 func (b *bridged) behindProxy() *laxProxy {
 	socket := b.broker.Path("socket")
-	AppendTo(b.T, b.broker.Path("conf"), "max_queued_messages 5000\nlistener 0 "+socket+"\n")
+	harness.AppendTo(b.T, b.broker.Path("conf"), "max_queued_messages 5000\nlistener 0 "+socket+"\n")
 	for _, a := range b.Agents {
 		a.Env = append(a.Env, "EDGERAFT_BRIDGE_BROKER=mqtt://"+b.Net.Addr(b.broker.Number)+":"+laxPort)
 	}

@@ -7,14 +7,15 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-func socketRefuses(a *Agent, call, code string) {
+func socketRefuses(a *harness.Agent, call, code string) {
 	a.T.Helper()
 	answer := openSocket(a, call, "", nil)
 	body, err := io.ReadAll(answer.Body)
-	if err := errors.Join(err, answer.Body.Close(), Lacking(string(body), code)); err != nil {
+	if err := errors.Join(err, answer.Body.Close(), harness.Lacking(string(body), code)); err != nil {
 		a.T.Errorf("%s: %v", call, err)
 	}
 }
@@ -22,7 +23,7 @@ func socketRefuses(a *Agent, call, code string) {
 // Another device writes the keys while their programs are cut off: some before they expire, and some afterwards.
 func TestPresenceReturnsWithItsNewestValue(t *testing.T) {
 	t.Parallel()
-	c := ReleasedCluster(t, "")
+	c := harness.ReleasedCluster(t, "")
 	leader := c.AwaitLeader(c.Agents)
 	attic := c.Others(leader)[0]
 	writeOnly := grant(attic, "sensor", "--write blind/")
@@ -61,7 +62,7 @@ func TestProgramsWithoutALeader(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "node", "nodejs")
 	const warning = "hears no leader"
-	c := ReleasedCluster(t, "")
+	c := harness.ReleasedCluster(t, "")
 	attic := c.Others(c.AwaitLeader(c.Agents))[0]
 	present := attic.Run("present", "garden/pump", "on")
 	dashboards := []*lab.Process{

@@ -17,6 +17,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/client/replicated"
 	"github.com/edgeraft/edgeraft/app/kv/kvtest"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -55,7 +56,7 @@ type seat struct {
 	socket *client.Client
 }
 
-func startClients(t testing.TB, agents []*Agent) *clients {
+func startClients(t testing.TB, agents []*harness.Agent) *clients {
 	ctx, stop := context.WithCancel(context.Background())
 	c := &clients{t: t, stop: stop, answered: map[string]int{}}
 	t.Cleanup(c.end)
@@ -78,7 +79,7 @@ func startClients(t testing.TB, agents []*Agent) *clients {
 			s := &seat{c, seats, kind + " on " + a.Name(), a.Client}
 			s.count(0)
 			c.done.Go(func() {
-				for Pause(ctx, actEvery*Slowness) {
+				for harness.Pause(ctx, actEvery*harness.Slowness) {
 					act(s, ctx)
 				}
 			})
@@ -104,7 +105,7 @@ func (c *clients) judge() {
 	c.mu.Lock()
 	before := maps.Clone(c.answered)
 	c.mu.Unlock()
-	lab.Eventually(c.t, "each client gets an answer", 60*time.Second*Slowness, func() error {
+	lab.Eventually(c.t, "each client gets an answer", 60*time.Second*harness.Slowness, func() error {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		for name, answers := range c.answered {
@@ -176,7 +177,7 @@ func (s *seat) command(ctx context.Context, r *registers) {
 }
 
 func (s *seat) read(ctx context.Context, r *registers) {
-	ctx, cancel := context.WithTimeout(ctx, readPatience*Slowness)
+	ctx, cancel := context.WithTimeout(ctx, readPatience*harness.Slowness)
 	defer cancel()
 	var seen map[string]kvtest.Output
 	call := s.history.Call()
@@ -201,7 +202,7 @@ func (s *seat) runProgram(ctx context.Context) {
 	defer r.Close()
 	s.read(ctx, r)
 	s.command(ctx, r)
-	Pause(ctx, 4*actEvery*Slowness) // each end of a program costs a checkpoint
+	harness.Pause(ctx, 4*actEvery*harness.Slowness) // each end of a program costs a checkpoint
 }
 
 func (s *seat) changeKey(ctx context.Context) {
@@ -218,7 +219,7 @@ func (s *seat) changeKey(ctx context.Context) {
 	case err == nil || client.Code(err) == api.CodeNotFound:
 		out.Held = err == nil
 		s.count(1)
-	case OutcomeOf(err) == Refused:
+	case harness.OutcomeOf(err) == harness.Refused:
 		return
 	default:
 		out.Unknown = true
@@ -261,7 +262,7 @@ func (w *watcher) take(e api.Event) error {
 
 // watchBriefly reads the present keys.
 func (s *seat) watchBriefly(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, readPatience*Slowness)
+	ctx, cancel := context.WithTimeout(ctx, readPatience*harness.Slowness)
 	defer cancel()
 	w := &watcher{seat: s, call: s.history.Call()}
 	errCurrent := errors.New("the present keys are complete")
@@ -286,7 +287,7 @@ func (s *seat) watchOn(ctx context.Context) {
 			s.t.Errorf("%s: %v", s.name, err)
 			return
 		}
-		if w.watch == nil || !Pause(ctx, actEvery) {
+		if w.watch == nil || !harness.Pause(ctx, actEvery) {
 			return
 		}
 	}

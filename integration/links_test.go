@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -14,7 +15,7 @@ import (
 func TestRootFollowsNoLinkOfAUser(t *testing.T) {
 	t.Parallel()
 	const refusal = "another user could have placed"
-	a := NewFolders(t, 1).Agents[0]
+	a := harness.NewFolders(t, 1).Agents[0]
 	top := t.TempDir()
 	t.Cleanup(func() {
 		text, _ := os.ReadFile(top + "/secret/marker")
@@ -22,7 +23,7 @@ func TestRootFollowsNoLinkOfAUser(t *testing.T) {
 			t.Errorf("the folder of root has %q, and the marker %q", names, text)
 		}
 	})
-	ShellIn(t, top, `mkdir -p home/cfg home/data disk; mkdir -m 700 secret; echo "root's" >secret/marker; echo own >home/cfg/own
+	harness.ShellIn(t, top, `mkdir -p home/cfg home/data disk; mkdir -m 700 secret; echo "root's" >secret/marker; echo own >home/cfg/own
 		ln -s ../secret home/dir; ln -s ../secret home/.data.edgeraft; ln -s ../secret/marker home/file
 		chown -hR 4711 home; ln -s ../disk home/roots`)
 	home := top + "/home/"
@@ -41,13 +42,13 @@ func TestRootFollowsNoLinkOfAUser(t *testing.T) {
 	a.Must("lock", "--data", home+"roots", "--data-state", home+"journal", "l", "--", "true")
 
 	sync := a.Run("sync", home+"cfg")
-	lab.Eventually(t, "the folder is shared", time.Minute*Slowness, func() error {
+	lab.Eventually(t, "the folder is shared", time.Minute*harness.Slowness, func() error {
 		_, err := os.Stat(home + "cfg/.edgeraft")
 		return err
 	})
-	ShellIn(t, home, `mv cfg old; ln -s ../secret new; chown -h 4711 new; mv new cfg`)
-	lab.Eventually(t, "sync refuses the link", time.Minute*Slowness, func() error {
-		return Lacking(sync.Log(), refusal)
+	harness.ShellIn(t, home, `mv cfg old; ln -s ../secret new; chown -h 4711 new; mv new cfg`)
+	lab.Eventually(t, "sync refuses the link", time.Minute*harness.Slowness, func() error {
+		return harness.Lacking(sync.Log(), refusal)
 	})
 	if backup := a.Must("backup", "-"); strings.Contains(backup, "marker") {
 		t.Error("the shared state has root's file")

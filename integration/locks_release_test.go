@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -14,7 +15,7 @@ import (
 func TestInheritedLockExpiresUnderAReleasedLeader(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := &Cluster{T: t, Net: net, Agents: WithKey(t, net, 3, append(PeersOf(3), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)}
+	c := &harness.Cluster{T: t, Net: net, Agents: harness.WithKey(t, net, 3, append(harness.PeersOf(3), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)}
 	owner := c.Agents[0]
 	released := lab.ReleaseBinary(t, lab.PreviousRelease)
 	for _, a := range c.Others(owner) {
@@ -37,8 +38,8 @@ func TestInheritedLockExpiresUnderAReleasedLeader(t *testing.T) {
 	const program = `echo "$EDGERAFT_LOCK" >> "$0"; exec sleep 1000`
 	owner.Release = released
 	owner.Run("lock", "other", "--", "sh", "-c", program, starts)
-	AwaitText(t, starts, "other\n")
+	harness.AwaitText(t, starts, "other\n")
 	c.Agents[1].Run("lock", "other", "--", "sh", "-c", program, starts)
 	c.Agents[1].Run("lock", "app", "--", "sh", "-c", program, starts)
-	AwaitText(t, starts, "other\napp\n")
+	harness.AwaitText(t, starts, "other\napp\n")
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/integration/runs"
 	"github.com/edgeraft/edgeraft/internal/test/powercut"
@@ -20,16 +21,16 @@ func TestLockOutlastsAStallWithADeadVoter(t *testing.T) {
 		t.Run(card, func(t *testing.T) {
 			t.Parallel()
 			net := lab.New(t, 3)
-			c := &Locked{
-				Cluster: &Cluster{T: t, Net: net}, Wrappers: map[*Agent]*lab.Process{},
+			c := &harness.Locked{
+				Cluster: &harness.Cluster{T: t, Net: net}, Wrappers: map[*harness.Agent]*lab.Process{},
 				File: filepath.Join(t.TempDir(), "runs"), TTL: 10 * time.Second,
 			}
 			if err := runs.Create(c.File); err != nil {
 				t.Fatal(err)
 			}
-			disks := map[*Agent]*powercut.Disk{}
+			disks := map[*harness.Agent]*powercut.Disk{}
 			for i := range 3 {
-				a := NewAgent(t, net, i+1, PeersOf(3)...)
+				a := harness.NewAgent(t, net, i+1, harness.PeersOf(3)...)
 				disks[a] = lab.Disk(t, filepath.Join(a.Dir, "data"))
 				c.Agents = append(c.Agents, a)
 			}
@@ -40,7 +41,7 @@ func TestLockOutlastsAStallWithADeadVoter(t *testing.T) {
 			c.Owner(0)
 			c.Others(leader)[1].Proc.Kill()
 
-			stalled := map[string]*Agent{"leader": leader, "follower": follower}[card]
+			stalled := map[string]*harness.Agent{"leader": leader, "follower": follower}[card]
 			stick := make(chan struct{})
 			release := sync.OnceFunc(func() { close(stick) })
 			t.Cleanup(release)
@@ -49,7 +50,7 @@ func TestLockOutlastsAStallWithADeadVoter(t *testing.T) {
 			// The finding takes 30 s, which is longer than raft.Config.StallTicks and a TTL together.
 			stalled.AwaitFinding("disk_stuck")
 			from := runs.Now()
-			lab.Eventually(t, "the program runs through the stall", c.TTL*Slowness, func() error {
+			lab.Eventually(t, "the program runs through the stall", c.TTL*harness.Slowness, func() error {
 				if first := c.Workers()[0]; first.Last() < from {
 					return fmt.Errorf("it was last seen %v before the finding", from-first.Last())
 				}
@@ -57,7 +58,7 @@ func TestLockOutlastsAStallWithADeadVoter(t *testing.T) {
 			})
 
 			release()
-			lab.Eventually(t, "the key is written", 30*time.Second*Slowness, func() error {
+			lab.Eventually(t, "the key is written", 30*time.Second*harness.Slowness, func() error {
 				_, err := follower.CLI("", "get", "door")
 				return err
 			})

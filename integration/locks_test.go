@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/integration/runs"
 )
@@ -26,12 +27,12 @@ var lockRounds = flag.Int("lock-rounds", 1, "how often each fault befalls the ow
 func TestLockedProgram(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := &Locked{Cluster: &Cluster{T: t, Net: net}, Wrappers: map[*Agent]*lab.Process{}, File: filepath.Join(t.TempDir(), "runs")}
+	c := &harness.Locked{Cluster: &harness.Cluster{T: t, Net: net}, Wrappers: map[*harness.Agent]*lab.Process{}, File: filepath.Join(t.TempDir(), "runs")}
 	if err := runs.Create(c.File); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 3 {
-		c.Agents = append(c.Agents, NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521",
+		c.Agents = append(c.Agents, harness.NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521",
 			"EDGERAFT_TIMING_HEARTBEAT=200ms", "EDGERAFT_TIMING_ELECTION=1s"))
 	}
 	c.Form()
@@ -61,14 +62,14 @@ func TestLockedProgram(t *testing.T) {
 }
 
 // awaitLogOf waits until all devices have stored and applied the entries that one of them has.
-func awaitLogOf(c *Locked, first *Agent) {
+func awaitLogOf(c *harness.Locked, first *harness.Agent) {
 	c.T.Helper()
 	want, err := first.Status()
 	if err != nil {
 		c.T.Fatal(err)
 	}
 	for _, a := range c.Agents {
-		lab.Eventually(c.T, a.Name()+" has the whole log", 30*time.Second*Slowness, func() error {
+		lab.Eventually(c.T, a.Name()+" has the whole log", 30*time.Second*harness.Slowness, func() error {
 			st, err := a.Status()
 			if err != nil {
 				return err
@@ -82,9 +83,9 @@ func awaitLogOf(c *Locked, first *Agent) {
 }
 
 // writesNothing checks that no device writes to its log while the lock is held.
-func writesNothing(c *Locked) {
+func writesNothing(c *harness.Locked) {
 	c.T.Helper()
-	const watched = 3 * LockTTL
+	const watched = 3 * harness.LockTTL
 	totals := func() (saves, packets uint64) {
 		for _, a := range c.Agents {
 			st, err := a.Status()
@@ -97,7 +98,7 @@ func writesNothing(c *Locked) {
 	}
 	saves, packets := totals()
 	from := runs.Now()
-	lab.Eventually(c.T, "the program goes on", 2*watched*Slowness, func() error {
+	lab.Eventually(c.T, "the program goes on", 2*watched*harness.Slowness, func() error {
 		if newest := c.Newest(); newest.Last() < from+watched {
 			return fmt.Errorf("the newest worker is %+v", newest)
 		}
@@ -113,24 +114,24 @@ func writesNothing(c *Locked) {
 // lockFaults are faults of the device that runs the program, with their repair.
 var lockFaults = []struct {
 	name       string
-	harm, mend func(*Locked, *Agent)
+	harm, mend func(*harness.Locked, *harness.Agent)
 }{
-	{"the device loses its power", func(c *Locked, a *Agent) {
+	{"the device loses its power", func(c *harness.Locked, a *harness.Agent) {
 		a.Proc.Kill()
 		c.Wrappers[a].Kill() // the guard of the wrapper ends the program
-	}, func(c *Locked, a *Agent) {
+	}, func(c *harness.Locked, a *harness.Agent) {
 		a.Start()
 		c.StartWrapper(a)
 	}},
-	{"the device is cut off", func(c *Locked, a *Agent) { c.Net.Isolate(a.Number) }, func(c *Locked, _ *Agent) { c.Net.Heal() }},
-	{"the agent is killed and does not return", func(_ *Locked, a *Agent) { a.Proc.Kill() }, func(_ *Locked, a *Agent) { a.Start() }},
-	{"the wrapper is stopped", func(c *Locked, a *Agent) { c.Wrappers[a].Pause() }, func(c *Locked, a *Agent) { c.Wrappers[a].Resume() }},
-	{"the wrapper is killed", func(c *Locked, a *Agent) { c.Wrappers[a].Kill() }, func(c *Locked, a *Agent) { c.StartWrapper(a) }},
-	{"the lock is moved", func(c *Locked, a *Agent) {
+	{"the device is cut off", func(c *harness.Locked, a *harness.Agent) { c.Net.Isolate(a.Number) }, func(c *harness.Locked, _ *harness.Agent) { c.Net.Heal() }},
+	{"the agent is killed and does not return", func(_ *harness.Locked, a *harness.Agent) { a.Proc.Kill() }, func(_ *harness.Locked, a *harness.Agent) { a.Start() }},
+	{"the wrapper is stopped", func(c *harness.Locked, a *harness.Agent) { c.Wrappers[a].Pause() }, func(c *harness.Locked, a *harness.Agent) { c.Wrappers[a].Resume() }},
+	{"the wrapper is killed", func(c *harness.Locked, a *harness.Agent) { c.Wrappers[a].Kill() }, func(c *harness.Locked, a *harness.Agent) { c.StartWrapper(a) }},
+	{"the lock is moved", func(c *harness.Locked, a *harness.Agent) {
 		a.Must("locks", "move", "boiler", c.Others(a)[0].Name())
-	}, func(*Locked, *Agent) {}},
-	{"the program is killed", func(c *Locked, _ *Agent) { killProcess(c, c.Newest().PID) }, func(*Locked, *Agent) {}},
-	{"the guard is killed", func(c *Locked, _ *Agent) {
+	}, func(*harness.Locked, *harness.Agent) {}},
+	{"the program is killed", func(c *harness.Locked, _ *harness.Agent) { killProcess(c, c.Newest().PID) }, func(*harness.Locked, *harness.Agent) {}},
+	{"the guard is killed", func(c *harness.Locked, _ *harness.Agent) {
 		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", c.Newest().PID))
 		if err != nil {
 			c.T.Fatal(err)
@@ -141,13 +142,13 @@ var lockFaults = []struct {
 			c.T.Fatal(err)
 		}
 		killProcess(c, guard)
-	}, func(*Locked, *Agent) {}},
-	{"the agent is stopped", func(_ *Locked, a *Agent) { a.Proc.Pause() }, func(_ *Locked, a *Agent) { a.Proc.Resume() }},
-	{"the device is not heard", func(c *Locked, a *Agent) { c.Net.Mute(a.Number, true) }, func(c *Locked, a *Agent) { c.Net.Mute(a.Number, false) }},
-	{"the device hears nothing", func(c *Locked, a *Agent) { c.Net.Deafen(a.Number, true) }, func(c *Locked, a *Agent) { c.Net.Deafen(a.Number, false) }},
+	}, func(*harness.Locked, *harness.Agent) {}},
+	{"the agent is stopped", func(_ *harness.Locked, a *harness.Agent) { a.Proc.Pause() }, func(_ *harness.Locked, a *harness.Agent) { a.Proc.Resume() }},
+	{"the device is not heard", func(c *harness.Locked, a *harness.Agent) { c.Net.Mute(a.Number, true) }, func(c *harness.Locked, a *harness.Agent) { c.Net.Mute(a.Number, false) }},
+	{"the device hears nothing", func(c *harness.Locked, a *harness.Agent) { c.Net.Deafen(a.Number, true) }, func(c *harness.Locked, a *harness.Agent) { c.Net.Deafen(a.Number, false) }},
 }
 
-func killProcess(c *Locked, pid int) {
+func killProcess(c *harness.Locked, pid int) {
 	if err := unix.Kill(pid, unix.SIGKILL); err != nil {
 		c.T.Error(err)
 	}
@@ -157,11 +158,11 @@ func killProcess(c *Locked, pid int) {
 func TestLockOnTerminal(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "script", "bsdutils")
-	a := NewAgent(t, lab.New(t, 1), 1)
+	a := harness.NewAgent(t, lab.New(t, 1), 1)
 	a.Start()
 	a.Must("init")
-	line := strings.Join(Program, " ") + ` lock boiler -- sh -c 'read a; echo "program: $a"'; read b; echo "shell: $b"`
-	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second*Slowness)
+	line := strings.Join(harness.Program, " ") + ` lock boiler -- sh -c 'read a; echo "program: $a"'; read b; echo "shell: $b"`
+	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second*harness.Slowness)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "script", "--quiet", "--echo", "never", "--command", line, "/dev/null")
 	cmd.Env = append(os.Environ(), a.Env...)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/seal"
 )
@@ -21,9 +22,9 @@ func TestMembersLeave(t *testing.T) {
 	const election = 500 * time.Millisecond
 	net := lab.New(t, 4)
 	key := seal.NewKey()
-	c := &Cluster{T: t, Net: net}
+	c := &harness.Cluster{T: t, Net: net}
 	for i := range 4 {
-		a := NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521,10.77.0.4:7521",
+		a := harness.NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521,10.77.0.4:7521",
 			"EDGERAFT_BOOTSTRAP_EXPECT=3", "EDGERAFT_TIMING_HEARTBEAT=100ms", "EDGERAFT_TIMING_ELECTION="+election.String(), "EDGERAFT_DEAD_AFTER=0s")
 		if err := seal.WriteKeyFile(filepath.Join(a.Dir, "cluster.key"), key, false); err != nil {
 			t.Fatal(err)
@@ -32,20 +33,20 @@ func TestMembersLeave(t *testing.T) {
 		a.Start()
 	}
 	awaitRoles(c, c.Agents, 3, "", "at first")
-	id := func(a *Agent) string {
+	id := func(a *harness.Agent) string {
 		st, err := a.Status()
 		if err != nil {
 			t.Fatal(err)
 		}
 		return st.Node.ID
 	}
-	put := func(a *Agent) error {
+	put := func(a *harness.Agent) error {
 		_, err := a.Client.Put(t.Context(), "k", []byte("v"), client.PutOptions{})
 		return err
 	}
-	saysRemoved := func(a *Agent) {
+	saysRemoved := func(a *harness.Agent) {
 		t.Helper()
-		lab.Eventually(t, a.Name()+" says that it was removed", 60*time.Second*Slowness, func() error {
+		lab.Eventually(t, a.Name()+" says that it was removed", 60*time.Second*harness.Slowness, func() error {
 			if err := a.Client.Ready(t.Context()); code(err) != api.CodeRemoved {
 				return errors.Join(errors.New("readyz does not say so"), err)
 			}
@@ -57,7 +58,7 @@ func TestMembersLeave(t *testing.T) {
 		}
 	}
 
-	var learner *Agent
+	var learner *harness.Agent
 	for name, role := range rolesOf(c, c.Agents[0]) {
 		for _, a := range c.Agents {
 			if a.Name() == name && role == "learner" {
@@ -66,7 +67,7 @@ func TestMembersLeave(t *testing.T) {
 		}
 	}
 	net.Isolate(learner.Number)
-	lab.Eventually(t, "the learner is not ready without a leader", 60*time.Second*Slowness, func() error {
+	lab.Eventually(t, "the learner is not ready without a leader", 60*time.Second*harness.Slowness, func() error {
 		st, err := learner.Status()
 		if err == nil && (st.Cluster.Leader != "" || learner.Client.Ready(t.Context()) == nil) {
 			err = errors.New("it reports a leader, or is ready")
@@ -81,7 +82,7 @@ func TestMembersLeave(t *testing.T) {
 	}
 	saysRemoved(learner)
 
-	var dead, other *Agent
+	var dead, other *harness.Agent
 	for _, a := range voters {
 		if a != leader {
 			dead, other = other, a
@@ -89,7 +90,7 @@ func TestMembersLeave(t *testing.T) {
 	}
 	deadID := id(dead)
 	dead.Proc.Kill()
-	lab.Eventually(t, "no living voter can be removed", 60*time.Second*Slowness, func() error {
+	lab.Eventually(t, "no living voter can be removed", 60*time.Second*harness.Slowness, func() error {
 		st, err := leader.Status()
 		for _, m := range st.Members {
 			if m.ID == deadID && *m.LastContactMS < election.Milliseconds() {
@@ -98,8 +99,8 @@ func TestMembersLeave(t *testing.T) {
 		}
 		return err
 	})
-	for _, on := range []*Agent{leader, other} {
-		for _, who := range []*Agent{leader, other} {
+	for _, on := range []*harness.Agent{leader, other} {
+		for _, who := range []*harness.Agent{leader, other} {
 			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 			if err := on.Client.RemoveMember(ctx, id(who)); code(err) != api.CodeNoQuorum {
 				t.Errorf("removal of %s on %s, beside a dead voter: %v", who.Name(), on.Name(), err)
@@ -117,7 +118,7 @@ func TestMembersLeave(t *testing.T) {
 		t.Fatal(err)
 	}
 	began := time.Now()
-	lab.Eventually(t, "the successor commits", 60*time.Second*Slowness, func() error { return put(other) })
+	lab.Eventually(t, "the successor commits", 60*time.Second*harness.Slowness, func() error { return put(other) })
 	t.Logf("the successor commits after %v", time.Since(began))
 	saysRemoved(leader)
 	leader.Proc.Kill()

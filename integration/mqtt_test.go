@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -18,13 +19,13 @@ const mqttElection = 3 * time.Second
 // TLS and a password, and allows exactly the topics in the documentation.
 func TestThreeDevicesThroughABroker(t *testing.T) {
 	t.Parallel()
-	if Emulated() {
+	if harness.Emulated() {
 		t.Skip("NOT TESTED: needs isolated ports and Mosquitto, and says nothing about the machine code")
 	}
-	c, b := ThroughBroker(t, true)
-	DetectRaces(c.Agents...)
+	c, b := harness.ThroughBroker(t, true)
+	harness.DetectRaces(c.Agents...)
 	c.Form()
-	c.Load = StartLoad(t, c.Agents)
+	c.Load = harness.StartLoad(t, c.Agents)
 	c.AwaitProgress(c.Agents)
 	awaitFine(c)
 	for _, a := range c.Agents {
@@ -60,12 +61,12 @@ func TestThreeDevicesThroughABroker(t *testing.T) {
 // Agents report a missing broker and the operations that a broker refuses.
 func TestBrokerTrouble(t *testing.T) {
 	t.Parallel()
-	if Emulated() {
+	if harness.Emulated() {
 		t.Skip("NOT TESTED: says nothing about the machine code")
 	}
 	net := lab.New(t, 2)
-	b := NewBroker(t, net, 2, true)
-	a := NewAgent(t, net, 1, b.Settings("mqtt")...)
+	b := harness.NewBroker(t, net, 2, true)
+	a := harness.NewAgent(t, net, 1, b.Settings("mqtt")...)
 	a.Start()
 	a.Must("init")
 	warned := func(code string, parts ...string) {
@@ -77,7 +78,7 @@ func TestBrokerTrouble(t *testing.T) {
 	b.Start()
 	warned("mqtt_connecting", "not authorized", "mqtt.password_file")
 	b.Proc.Kill()
-	b.Write("password", BrokerPassword) // the agent reads the file again for each connection
+	b.Write("password", harness.BrokerPassword) // the agent reads the file again for each connection
 	b.Write("acl", "user edgeraft\ntopic read edgeraft/default/#\n")
 	b.Start()
 	warned("mqtt_refused", "to publish to edgeraft/default/all", "not authorized")
@@ -86,10 +87,10 @@ func TestBrokerTrouble(t *testing.T) {
 	b.Start()
 	warned("mqtt_refused", "to receive what is published to edgeraft/default/all")
 	out, err := a.CLI("", "status", "--json")
-	if ExitCodeOf(err) != 1 {
+	if harness.ExitCodeOf(err) != 1 {
 		t.Errorf("the exit code of status: %v", err)
 	}
-	if strings.Contains(out+a.Proc.Log(), BrokerPassword) {
+	if strings.Contains(out+a.Proc.Log(), harness.BrokerPassword) {
 		t.Error("the password is shown")
 	}
 }
@@ -98,11 +99,11 @@ func TestBrokerTrouble(t *testing.T) {
 // reports the missing certificate.
 func TestClientCertificates(t *testing.T) {
 	t.Parallel()
-	if Emulated() {
+	if harness.Emulated() {
 		t.Skip("NOT TESTED: says nothing about the machine code")
 	}
 	net := lab.New(t, 2)
-	b := NewBroker(t, net, 2, true)
+	b := harness.NewBroker(t, net, 2, true)
 	conf, err := os.ReadFile(b.Path("conf"))
 	if err != nil {
 		t.Fatal(err)
@@ -124,7 +125,7 @@ func TestClientCertificates(t *testing.T) {
 			if c.cert != "" {
 				set = append(set, "EDGERAFT_MQTT_CERT_FILE="+c.cert, "EDGERAFT_MQTT_KEY_FILE="+c.key)
 			}
-			a := NewAgent(t, net, 1, set...)
+			a := harness.NewAgent(t, net, 1, set...)
 			a.Start()
 			a.Must("init")
 			if c.want != nil {
@@ -149,7 +150,7 @@ func TestClientCertificates(t *testing.T) {
 }
 
 // usedPath returns the transport that a uses for the other members, if it is the same for all.
-func usedPath(a *Agent) (string, error) {
+func usedPath(a *harness.Agent) (string, error) {
 	st, err := a.Status()
 	if err != nil {
 		return "", err
@@ -173,7 +174,7 @@ func usedPath(a *Agent) (string, error) {
 	return path, nil
 }
 
-func awaitPath(t *testing.T, a *Agent, want string) {
+func awaitPath(t *testing.T, a *harness.Agent, want string) {
 	t.Helper()
 	lab.Eventually(t, a.Name()+" uses "+want, 60*time.Second, func() error {
 		got, err := usedPath(a)
@@ -232,10 +233,10 @@ func sameLeadership(a, b api.Status) bool {
 }
 
 // longestGap returns the longest time between two acknowledgements on a device after an instant.
-func longestGap(l *Load, a *Agent, after time.Time) (gap time.Duration) {
+func longestGap(l *harness.Load, a *harness.Agent, after time.Time) (gap time.Duration) {
 	last := after
 	for _, p := range l.SoFar() {
-		if p.Outcome != Acknowledged || p.Got.Before(after) || !strings.HasPrefix(p.Command, "load "+a.Name()+" ") {
+		if p.Outcome != harness.Acknowledged || p.Got.Before(after) || !strings.HasPrefix(p.Command, "load "+a.Name()+" ") {
 			continue
 		}
 		gap = max(gap, p.Got.Sub(last))
@@ -250,7 +251,7 @@ type pathChanges struct {
 	count int
 }
 
-func (p *pathChanges) sample(agents []*Agent) {
+func (p *pathChanges) sample(agents []*harness.Agent) {
 	for _, a := range agents {
 		st, err := a.Status()
 		if err != nil {
@@ -316,17 +317,17 @@ func TestPathsUnderLoss(t *testing.T) {
 	}
 }
 
-func busyClusterWithBothPaths(t *testing.T) *Cluster {
-	NeedMulticast(t)
+func busyClusterWithBothPaths(t *testing.T) *harness.Cluster {
+	harness.NeedMulticast(t)
 	net := lab.New(t, 4)
-	b := NewBroker(t, net, 4, false)
+	b := harness.NewBroker(t, net, 4, false)
 	b.Start()
-	c := &Cluster{T: t, Net: net}
+	c := &harness.Cluster{T: t, Net: net}
 	for i := range 3 {
-		c.Agents = append(c.Agents, NewAgent(t, net, i+1, b.Settings("udp,mqtt")...))
+		c.Agents = append(c.Agents, harness.NewAgent(t, net, i+1, b.Settings("udp,mqtt")...))
 	}
 	c.Form()
-	c.Load = StartLoad(t, c.Agents)
+	c.Load = harness.StartLoad(t, c.Agents)
 	c.AwaitProgress(c.Agents)
 	return c
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -15,8 +16,8 @@ func TestWritesKeepANeighbourReachableWithoutARP(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 2)
 	net.NoIPv6()
-	a := NewAgent(t, net, 1)
-	FormOf(t, a, NewAgent(t, net, 2))
+	a := harness.NewAgent(t, net, 1)
+	harness.FormOf(t, a, harness.NewAgent(t, net, 2))
 	ip := func(device int, command string) string {
 		out, err := exec.Command("ip", strings.Fields("-n "+net.Namespace(device)+" "+command)...).CombinedOutput()
 		if err != nil {

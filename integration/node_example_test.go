@@ -5,17 +5,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 func TestNodeExample(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "node", "nodejs")
-	a := NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_LIMITS_WATCH_HISTORY_BYTES=1048576")
+	a := harness.NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_LIMITS_WATCH_HISTORY_BYTES=1048576")
 	a.Start()
 	a.Must("init")
 	a.Must("put", "garden/mode", "spring")
-	var out Collector
+	var out harness.Collector
 	node := lab.Start(t, lab.Command{Name: "garden.mjs", Args: []string{"node", "../examples/node/garden.mjs"}, Env: a.Env, Stdout: &out})
 	var printed []string
 	prints := func(lines ...string) {

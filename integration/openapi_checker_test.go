@@ -13,19 +13,21 @@ import (
 	"github.com/getkin/kin-openapi/openapi3filter"
 	"github.com/getkin/kin-openapi/routers"
 	"github.com/getkin/kin-openapi/routers/legacy"
+
+	"github.com/edgeraft/edgeraft/integration/harness"
 )
 
 // openAPIChecker calls an agent, and validates requests and answers against docs/openapi.yaml.
 type openAPIChecker struct {
 	t         *testing.T
-	agent     *Agent
+	agent     *harness.Agent
 	doc       *openapi3.T
 	router    routers.Router
 	succeeded map[*openapi3.Operation]bool
 	header    http.Header // of the next requests
 }
 
-func newOpenAPIChecker(t *testing.T, a *Agent) *openAPIChecker {
+func newOpenAPIChecker(t *testing.T, a *harness.Agent) *openAPIChecker {
 	doc, err := openapi3.NewLoader().LoadFromFile("../docs/openapi.yaml")
 	if err != nil {
 		t.Fatal(err)

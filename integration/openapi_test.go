@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 // TestOpenAPIMatchesAnswers gets a success and an error from each operation of docs/openapi.yaml.
 func TestOpenAPIMatchesAnswers(t *testing.T) {
 	t.Parallel()
-	a := NewAgent(t, lab.New(t, 1), 1)
+	a := harness.NewAgent(t, lab.New(t, 1), 1)
 	c := newOpenAPIChecker(t, a)
 	a.Start()
 	c.ok("GET /healthz", "")

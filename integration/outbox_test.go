@@ -15,6 +15,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/boltlog"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/test/powercut"
 )
@@ -29,7 +30,7 @@ type readingLogger struct {
 	direct       bool // the last reading was committed at once
 }
 
-func startReadings(t *testing.T, a *Agent) *readingLogger {
+func startReadings(t *testing.T, a *harness.Agent) *readingLogger {
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	l := &readingLogger{t: t, stop: func() { cancel(); running.Wait() }}
@@ -58,7 +59,7 @@ func (l *readingLogger) note(n int, queued api.Queued) {
 
 func (l *readingLogger) await(what string, reached func() bool) {
 	l.t.Helper()
-	lab.Eventually(l.t, what, 3*time.Minute*Slowness, func() error {
+	lab.Eventually(l.t, what, 3*time.Minute*harness.Slowness, func() error {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if !reached() {
@@ -69,10 +70,10 @@ func (l *readingLogger) await(what string, reached func() bool) {
 }
 
 // forwardedValues waits until the outbox is empty, and returns the jobs of the queue.
-func forwardedValues(a *Agent) (values []string) {
+func forwardedValues(a *harness.Agent) (values []string) {
 	a.T.Helper()
 	var jobs []api.Job
-	lab.Eventually(a.T, "the outbox is empty", 2*time.Minute*Slowness, func() error {
+	lab.Eventually(a.T, "the outbox is empty", 2*time.Minute*harness.Slowness, func() error {
 		st, err := a.Status()
 		if err != nil || len(st.Outbox.Queues) > 0 {
 			return fmt.Errorf("it has %+v (%v)", st.Outbox, err)
@@ -87,14 +88,14 @@ func forwardedValues(a *Agent) (values []string) {
 	return values
 }
 
-func forwards(a *Agent, want ...string) {
+func forwards(a *harness.Agent, want ...string) {
 	a.T.Helper()
 	if got := forwardedValues(a); !slices.Equal(got, want) {
 		a.T.Fatalf("the queue has %q, want %q", got, want)
 	}
 }
 
-func putInOutbox(a *Agent, values ...string) {
+func putInOutbox(a *harness.Agent, values ...string) {
 	a.T.Helper()
 	for _, v := range values {
 		answersWith(a, "queue put --outbox "+testQueue+" "+v, "outbox")
@@ -103,7 +104,7 @@ func putInOutbox(a *Agent, values ...string) {
 
 func TestOutboxThroughPartitionAndPowerCuts(t *testing.T) {
 	t.Parallel()
-	c := NewCluster(t, lab.New(t, 3), "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521")
+	c := harness.NewCluster(t, lab.New(t, 3), "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521")
 	sensor := c.Agents[2]
 	card := lab.NewCard(t, t.TempDir(), 256)
 	sensor.Env = append(sensor.Env, "EDGERAFT_DATA_DIR="+card.Dir+"/data")
@@ -146,7 +147,7 @@ func TestOutboxThroughPartitionAndPowerCuts(t *testing.T) {
 
 func TestOutboxBesideEarlierRelease(t *testing.T) {
 	t.Parallel()
-	c := ReleasedCluster(t, lab.FifthRelease)
+	c := harness.ReleasedCluster(t, lab.FifthRelease)
 	sensor := c.Agents[0]
 	sensor.Upgrade()
 	sensor.AwaitCLI("queue", "put", "--idempotency-key", "k", testQueue, "a")
@@ -168,7 +169,7 @@ func TestOutboxBesideEarlierRelease(t *testing.T) {
 
 func TestOutboxOnFullCard(t *testing.T) {
 	t.Parallel()
-	a := NewLoneAgent(t)
+	a := harness.NewLoneAgent(t)
 	a.SmallDisk(64 << 20)
 	a.StartAlone()
 	for _, value := range []string{"a", "b"} { // without the file, and with it
@@ -187,7 +188,7 @@ func TestOutboxOnFullCard(t *testing.T) {
 
 func TestOutboxOnFailingCard(t *testing.T) {
 	t.Parallel()
-	a := NewLoneAgent(t)
+	a := harness.NewLoneAgent(t)
 	disk := lab.Disk(t, a.Path("data"))
 	a.StartAlone()
 	putInOutbox(a, "a")
@@ -211,7 +212,7 @@ func TestOutboxOnFailingCard(t *testing.T) {
 
 func TestOutboxWithDamagedFile(t *testing.T) {
 	t.Parallel()
-	a := NewLoneAgent(t)
+	a := harness.NewLoneAgent(t)
 	a.StartAlone()
 	putInOutbox(a, "a", "unlucky", "c")
 	a.Proc.Kill()
@@ -231,7 +232,7 @@ func TestOutboxWithDamagedFile(t *testing.T) {
 
 func TestOutboxKeepsTheTimesOfJobs(t *testing.T) {
 	t.Parallel()
-	a := NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_DISCOVERY=off")
+	a := harness.NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_DISCOVERY=off")
 	a.Start()
 	putInOutbox(a, "late --within 1ms", "later --after 1h", "timely --within 1h")
 	a.Must("init")
@@ -245,7 +246,7 @@ func TestOutboxKeepsTheTimesOfJobs(t *testing.T) {
 // The file is made and grows meanwhile, and writes in flight are torn.
 func TestOutboxSurvivesPowerCutAtEveryWrite(t *testing.T) {
 	t.Parallel()
-	a := NewLoneAgent(t)
+	a := harness.NewLoneAgent(t)
 	disk := lab.Disk(t, a.Path("data"))
 	a.StartAlone()
 	first := disk.Len()

@@ -18,11 +18,12 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 // openSocket makes a call such as "GET /v1/kv" without the Go client, as a program in another language does.
-func openSocket(a *Agent, call, body string, header http.Header) *http.Response {
+func openSocket(a *harness.Agent, call, body string, header http.Header) *http.Response {
 	a.T.Helper()
 	method, target, _ := strings.Cut(call, " ")
 	req, err := http.NewRequestWithContext(a.T.Context(), method, "http://edgeraft"+target, strings.NewReader(body))
@@ -42,7 +43,7 @@ func openSocket(a *Agent, call, body string, header http.Header) *http.Response 
 }
 
 // askSocket is openSocket for a call that has to succeed.
-func askSocket[T any](a *Agent, call, body string) (value T) {
+func askSocket[T any](a *harness.Agent, call, body string) (value T) {
 	a.T.Helper()
 	answer := openSocket(a, call, body, nil)
 	defer answer.Body.Close()
@@ -60,7 +61,7 @@ func askSocket[T any](a *Agent, call, body string) (value T) {
 }
 
 // grant adds rights, and returns the device as the program of that grant sees it.
-func grant(a *Agent, name, options string) *Agent {
+func grant(a *harness.Agent, name, options string) *harness.Agent {
 	a.T.Helper()
 	socket := a.Path("s-access/" + name + "/edgeraft.sock")
 	answersWith(a, "access add "+name+" "+options, "EDGERAFT_SOCKET="+socket)
@@ -71,7 +72,7 @@ func grant(a *Agent, name, options string) *Agent {
 	return &limited
 }
 
-func answersWith(a *Agent, line string, texts ...string) {
+func answersWith(a *harness.Agent, line string, texts ...string) {
 	a.T.Helper()
 	out := a.Must(strings.Fields(line)...)
 	for _, text := range texts {
@@ -90,7 +91,7 @@ func numbers(first, last int64) string {
 	return lines.String()
 }
 
-func sendsLines(a *Agent, input string, args ...string) {
+func sendsLines(a *harness.Agent, input string, args ...string) {
 	a.T.Helper()
 	sent, err := a.CLI(input, append(args, "--lines")...)
 	if want := strconv.Itoa(strings.Count(input, "\n")); err != nil || strings.TrimSpace(sent) != want {
@@ -98,7 +99,7 @@ func sendsLines(a *Agent, input string, args ...string) {
 	}
 }
 
-func mustKey(t *testing.T, a *Agent) client.Key {
+func mustKey(t *testing.T, a *harness.Agent) client.Key {
 	t.Helper()
 	key, err := a.Client.NewKey(t.Context())
 	if err != nil || key.Since == 0 {
@@ -108,15 +109,15 @@ func mustKey(t *testing.T, a *Agent) client.Key {
 }
 
 // awaitPresence waits until a key is ephemeral and has this value.
-func awaitPresence(a *Agent, key, value string) {
+func awaitPresence(a *harness.Agent, key, value string) {
 	a.T.Helper()
-	lab.Eventually(a.T, key+" is present", time.Minute*Slowness, func() error {
+	lab.Eventually(a.T, key+" is present", time.Minute*harness.Slowness, func() error {
 		got, err := a.Client.Get(a.T.Context(), key, client.GetOptions{})
-		return errors.Join(err, Lacking(fmt.Sprintf("%s %v", got.Value, got.Ephemeral), value+" true"))
+		return errors.Join(err, harness.Lacking(fmt.Sprintf("%s %v", got.Value, got.Ephemeral), value+" true"))
 	})
 }
 
-func lacksKey(a *Agent, key string) {
+func lacksKey(a *harness.Agent, key string) {
 	a.T.Helper()
 	if _, err := a.Client.Get(a.T.Context(), key, client.GetOptions{}); client.Code(err) != api.CodeNotFound {
 		a.T.Errorf("get %s: %v, want %s", key, err, api.CodeNotFound)
@@ -124,8 +125,8 @@ func lacksKey(a *Agent, key string) {
 }
 
 // awaitExpiry watches until a key expires, and returns the index.
-func awaitExpiry(a *Agent, key string, from uint64) (uint64, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second*Slowness)
+func awaitExpiry(a *harness.Agent, key string, from uint64) (uint64, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second*harness.Slowness)
 	defer cancel()
 	var at uint64
 	found := errors.New("found")

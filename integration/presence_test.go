@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -16,7 +17,7 @@ import (
 const beyondTTL = 12 * time.Second
 
 // kindsOfEvents returns what has happened to a key so far, such as "put expire".
-func kindsOfEvents(a *Agent, key string) string {
+func kindsOfEvents(a *harness.Agent, key string) string {
 	a.T.Helper()
 	a.AwaitCLI("put", "mark", "")
 	mark, err := a.Propose("mark")
@@ -25,7 +26,7 @@ func kindsOfEvents(a *Agent, key string) string {
 	}
 	var kinds []string
 	for _, line := range a.History(mark.Index) {
-		if e, _ := ParseEvent(line); e.Key == key { // history has checked the line
+		if e, _ := harness.ParseEvent(line); e.Key == key { // history has checked the line
 			kinds = append(kinds, e.Kind)
 		}
 	}
@@ -33,12 +34,12 @@ func kindsOfEvents(a *Agent, key string) string {
 }
 
 // staysIdle checks that the log does not grow for more than a TTL. An election writes, so it starts the time anew.
-func staysIdle(a *Agent) {
+func staysIdle(a *harness.Agent) {
 	a.T.Helper()
 	lab.Eventually(a.T, "a TTL passes in one term", 2*time.Minute, func() error {
 		a.AwaitCLI("put", "mark", "")
 		before := a.MustStatus().Node
-		Pause(a.T.Context(), beyondTTL)
+		harness.Pause(a.T.Context(), beyondTTL)
 		after := a.MustStatus().Node
 		if after.Term != before.Term {
 			return errors.New("there was an election")
@@ -52,7 +53,7 @@ func staysIdle(a *Agent) {
 
 func TestPresenceOutlastsOutages(t *testing.T) {
 	t.Parallel()
-	c := ReleasedCluster(t, "")
+	c := harness.ReleasedCluster(t, "")
 	observer, attic := c.Agents[0], c.Agents[1]
 	attic.Run("present", "alive/attic", "yes")
 	observer.AwaitCLI("get", "alive/attic")
@@ -72,11 +73,11 @@ func TestPresenceOutlastsOutages(t *testing.T) {
 	attic.Proc.Terminate(time.Minute)
 	attic.Start()
 	// The new agent writes entries that fence its predecessor, so only the key is judged for this time.
-	Pause(t.Context(), beyondTTL)
+	harness.Pause(t.Context(), beyondTTL)
 
 	c.Net.Isolate(1, 2, 3)
-	AwaitNoLeader(t, c.Agents...)
-	Pause(t.Context(), beyondTTL)
+	harness.AwaitNoLeader(t, c.Agents...)
+	harness.Pause(t.Context(), beyondTTL)
 	c.Net.Heal()
 	c.AwaitLeader(c.Agents)
 	staysIdle(observer)
@@ -88,7 +89,7 @@ func TestPresenceOutlastsOutages(t *testing.T) {
 func TestPresenceEndsAndReturns(t *testing.T) {
 	t.Parallel()
 	const key = "alive/attic"
-	c := ReleasedCluster(t, "")
+	c := harness.ReleasedCluster(t, "")
 	attic := c.AwaitLeader(c.Agents)
 	observer := c.Others(attic)[0]
 	present := attic.Run("present", key, "yes")
@@ -114,7 +115,7 @@ func TestPresenceEndsAndReturns(t *testing.T) {
 
 func TestFencedWrites(t *testing.T) {
 	t.Parallel()
-	c := ReleasedCluster(t, "")
+	c := harness.ReleasedCluster(t, "")
 	holder, writer := c.Agents[0], c.Agents[1]
 	acquire := func() uint64 {
 		held, err := holder.Client.AcquireLock(t.Context(), "pump", client.AcquireOptions{TTL: 5 * time.Minute})
@@ -161,7 +162,7 @@ func TestFencedWrites(t *testing.T) {
 
 func TestPresenceTakesOverAKeyThatWasMadeAnew(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	const script = "import edgeraft, signal\nwith edgeraft.connect().present('python', 'idle'): signal.pause()"
 	lab.Start(t, lab.Command{Name: "python", Args: []string{"python3", "-Bc", script}, Env: append([]string{"PYTHONPATH=../python"}, a.Env...)})
 	a.Run("present", "go", "idle")
@@ -173,14 +174,14 @@ func TestPresenceTakesOverAKeyThatWasMadeAnew(t *testing.T) {
 		}
 		lab.Eventually(t, key+" is ephemeral again", time.Minute, func() error {
 			got, err := a.Client.Get(t.Context(), key, client.GetOptions{})
-			return errors.Join(err, Lacking(fmt.Sprintf("%s %v", got.Value, got.Ephemeral), "busy true"))
+			return errors.Join(err, harness.Lacking(fmt.Sprintf("%s %v", got.Value, got.Ephemeral), "busy true"))
 		})
 	}
 }
 
 func TestPresenceRemovesAKeyThatWasMadeAnew(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	a.Fails(strings.Fields("present here -- true"), 2, "runs no command")
 	present := a.Run("present", "--ttl", "15m", "here", "idle")
 	a.AwaitCLI("get", "here")

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -24,14 +25,14 @@ const debianPython = "/usr/bin/python3"
 
 func needPython(t *testing.T) {
 	t.Helper()
-	if Emulated() {
+	if harness.Emulated() {
 		t.Skip("not a matter of the processor")
 	}
 	lab.NeedCommand(t, "python3", "python3")
 }
 
 // python runs a script on a device with a module, and returns what it prints. Bank is the class of the example.
-func python(a *Agent, module, script string) string {
+func python(a *harness.Agent, module, script string) string {
 	a.T.Helper()
 	cmd := exec.Command("python3", "-B", "-c", "import edgeraft\nfrom bank import Bank\ner = edgeraft.connect(timeout=120)\n"+script)
 	cmd.Env = append(cmd.Environ(), append([]string{"PYTHONPATH=" + module + ":../examples/bank"}, a.Env...)...)
@@ -44,7 +45,7 @@ func python(a *Agent, module, script string) string {
 	return strings.TrimSpace(string(out))
 }
 
-func pythonSays(a *Agent, module, script, want string) {
+func pythonSays(a *harness.Agent, module, script, want string) {
 	a.T.Helper()
 	if got := python(a, module, script); !strings.Contains(got, want) {
 		a.T.Errorf("%s on %s with %s printed %q, want %q", script, a.Name(), module, got, want)
@@ -58,7 +59,7 @@ func TestRandomPythonPrograms(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command("python3", "-B", "../python/tests/random_programs.py", Program[0], "1", strconv.Itoa(*programSeeds))
+	cmd := exec.Command("python3", "-B", "../python/tests/random_programs.py", harness.Program[0], "1", strconv.Itoa(*programSeeds))
 	cmd.Env = append(cmd.Environ(), "PYTHONPATH="+module)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -73,7 +74,7 @@ func TestPythonOutcomes(t *testing.T) {
 	needPython(t)
 	env := []string{
 		"PYTHONPATH=../python:../python/tests",
-		EnvBinary + "=" + Program[len(Program)-1],
+		harness.EnvBinary + "=" + harness.Program[len(harness.Program)-1],
 		"EDGERAFT_TEST_OLDER=" + lab.ReleaseBinary(t, lab.FourthRelease),
 		"EDGERAFT_TEST_SIXTH=" + lab.ReleaseBinary(t, lab.SixthRelease),
 		"EDGERAFT_TEST_MODULES=" + lab.ReleaseModule(t, lab.FourthRelease) + " " + lab.ReleaseModule(t, lab.FifthRelease) + " " + lab.ReleaseModule(t, lab.SixthRelease),
@@ -100,7 +101,7 @@ func TestPythonModuleOfARelease(t *testing.T) {
 // afterTuple is what the old module says once the object has a type that JSON lacks.
 func pythonModuleOfRelease(t *testing.T, revision, afterTuple string) {
 	old, present := lab.ReleaseModule(t, revision), "../python"
-	c := ReleasedCluster(t, revision)
+	c := harness.ReleasedCluster(t, revision)
 	const deposits = "bank = er.replicate('bank', Bank())\nprint('ann has', [bank.deposit('ann', 1) for _ in range(200)][-1])"
 	balance := 0
 	takeTurns := func() {
@@ -124,11 +125,11 @@ func pythonModuleOfRelease(t *testing.T, revision, afterTuple string) {
 func TestPythonObjectOnADeviceAlone(t *testing.T) {
 	t.Parallel()
 	needPython(t)
-	c := ReleasedCluster(t, "")
+	c := harness.ReleasedCluster(t, "")
 	a := c.Agents[0]
 	pythonSays(a, "../python", "print('has', er.replicate('bank', Bank()).deposit('ann', 5))", "has 5")
 	for _, each := range slices.Backward(c.Agents) {
-		each.Proc.Terminate(30 * time.Second * Slowness)
+		each.Proc.Terminate(30 * time.Second * harness.Slowness)
 	}
 	a.Start()
 	pythonSays(a, "../python", "print('has', er.replicate('bank', Bank(), stale=True).balance('ann'))", "has 5")
@@ -150,7 +151,7 @@ func TestBankOnTheWeb(t *testing.T) {
 		"gunicorn": "gunicorn --preload --workers 2 --timeout 0 --worker-class uvicorn.workers.UvicornH11Worker bank_web:preloaded --bind unix:",
 		"uvicorn":  "uvicorn --loop uvloop --log-level warning bank_web:awaiting --uds=",
 	}
-	a := NewAgent(t, lab.New(t, 1), 1)
+	a := harness.NewAgent(t, lab.New(t, 1), 1)
 	a.Start()
 	a.Must("init")
 	var customers sync.WaitGroup

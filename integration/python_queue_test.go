@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -15,7 +16,7 @@ func TestPythonQueues(t *testing.T) {
 	t.Parallel()
 	env := []string{
 		"PYTHONPATH=../python:../python/tests",
-		EnvBinary + "=" + Program[len(Program)-1],
+		harness.EnvBinary + "=" + harness.Program[len(harness.Program)-1],
 		"EDGERAFT_TEST_OLDER=" + lab.ReleaseBinary(t, lab.FourthRelease),
 	}
 	for name, python := range pythons(t) {
@@ -34,12 +35,12 @@ func TestPythonQueues(t *testing.T) {
 func TestPythonThroughNetworkOutage(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "python3", "python3")
-	c := &Cluster{T: t, Net: lab.New(t, 3)}
+	c := &harness.Cluster{T: t, Net: lab.New(t, 3)}
 	for i := range 3 {
-		c.Agents = append(c.Agents, NewAgent(t, c.Net, i+1, PeersOf(3)...))
+		c.Agents = append(c.Agents, harness.NewAgent(t, c.Net, i+1, harness.PeersOf(3)...))
 	}
 	c.Form()
-	outputs := make([]Collector, len(c.Agents))
+	outputs := make([]harness.Collector, len(c.Agents))
 	var programs []*lab.Process
 	for i, a := range c.Agents {
 		programs = append(programs, lab.Start(t, lab.Command{Name: "the gardener of " + a.Name(), Stdout: &outputs[i],

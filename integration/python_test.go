@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -16,11 +17,11 @@ import (
 // Meanwhile the agent is killed and restarted.
 func TestPythonClient(t *testing.T) {
 	t.Parallel()
-	if Emulated() {
+	if harness.Emulated() {
 		t.Skip("not a matter of the processor")
 	}
 	versions := pythons(t)
-	a := NewAgent(t, lab.New(t, 1), 1)
+	a := harness.NewAgent(t, lab.New(t, 1), 1)
 	a.Start()
 	a.Must("init")
 	dist := t.TempDir()
@@ -28,9 +29,9 @@ func TestPythonClient(t *testing.T) {
 		t.Fatalf("wheel.sh: %v\n%s", err, out)
 	}
 	env := append([]string{"PYTHONPATH=" + filepath.Join(dist, "edgeraft-1.0-py3-none-any.whl"), "PYTHONDONTWRITEBYTECODE=1"}, a.Env...)
-	clients, outputs := map[string]*lab.Process{}, map[string]*Collector{}
+	clients, outputs := map[string]*lab.Process{}, map[string]*harness.Collector{}
 	for name, python := range versions {
-		outputs[name] = new(Collector)
+		outputs[name] = new(harness.Collector)
 		clients[name] = lab.Start(t, lab.Command{Name: "the Python " + name, Env: env, Stdout: outputs[name],
 			Args: append(python, "-X", "dev", "-W", "error", "../python/tests/test_client.py")})
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -14,9 +15,9 @@ import (
 const restarted = "while os.fork(): os.wait()\nimport ctypes; ctypes.CDLL(None).prctl(1, 9)\n"
 
 // awaitQueueWhere waits until the only queue, with or without jobs, meets a condition.
-func awaitQueueWhere(a *Agent, what string, holds func(api.Queue) bool) (q api.Queue) {
+func awaitQueueWhere(a *harness.Agent, what string, holds func(api.Queue) bool) (q api.Queue) {
 	a.T.Helper()
-	lab.Eventually(a.T, what, 2*time.Minute*Slowness, func() error {
+	lab.Eventually(a.T, what, 2*time.Minute*harness.Slowness, func() error {
 		all, err := a.Client.Queues(a.T.Context())
 		q = append(append(all.Queues, all.Idle...), api.Queue{})[0]
 		if err == nil && !holds(q) {
@@ -27,22 +28,22 @@ func awaitQueueWhere(a *Agent, what string, holds func(api.Queue) bool) (q api.Q
 	return q
 }
 
-func awaitWorkerCount(a *Agent, n int) {
+func awaitWorkerCount(a *harness.Agent, n int) {
 	a.T.Helper()
 	awaitQueueWhere(a, fmt.Sprintf("the queue has %d workers", n), func(q api.Queue) bool { return q.Workers == n })
 }
 
 func TestQueueOutlastsBrokenWorker(t *testing.T) {
 	t.Parallel()
-	for name, startBroken := range map[string]func(*Agent) *lab.Process{
-		"that stays": func(a *Agent) *lab.Process { return work(a, "echo no printer; false") },
-		"that exits": func(a *Agent) *lab.Process {
+	for name, startBroken := range map[string]func(*harness.Agent) *lab.Process{
+		"that stays": func(a *harness.Agent) *lab.Process { return work(a, "echo no printer; false") },
+		"that exits": func(a *harness.Agent) *lab.Process {
 			return startPython(a, restarted+"for job in er.queue('water'):\n    with job: sys.exit('no printer')")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := ReleasedCluster(t, "")
+			c := harness.ReleasedCluster(t, "")
 			healthy := c.Agents[0]
 			for range 20 {
 				healthy.Must("queue", "put", "--attempts", "2", testQueue, "page")
@@ -50,7 +51,7 @@ func TestQueueOutlastsBrokenWorker(t *testing.T) {
 			paper := healthy.Path("paper") // keeps the jobs until the broken worker has started
 			awaitOutput(t, work(healthy, "echo printing; until sleep 0.3; test -e "+paper+"; do :; done"), "printing")
 			awaitOutput(t, startBroken(c.Agents[1]), "no printer")
-			WriteProgram(t, paper, "")
+			harness.WriteProgram(t, paper, "")
 			q := awaitQueueWhere(healthy, "no job is left to do", func(q api.Queue) bool { return q.Waiting+q.Running+q.Paused == 0 })
 			if q.Failed > 0 {
 				t.Errorf("jobs were set aside:\n%s", healthy.Must("queue", "list", testQueue))
@@ -61,7 +62,7 @@ func TestQueueOutlastsBrokenWorker(t *testing.T) {
 
 func TestQueueRunsJobThatASuspendedWorkerGot(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	worker := work(a, sayJob, "--ttl", "5s")
 	awaitWorkerCount(a, 1)
 	worker.Pause()
@@ -76,7 +77,7 @@ func TestQueueRunsJobThatASuspendedWorkerGot(t *testing.T) {
 // The child keeps the connection open on which its dead parent has waited.
 func TestQueueRunsJobThatADeadWorkerGot(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	worker := startPython(a, `
 import threading
 if os.fork():
@@ -97,7 +98,7 @@ signal.pause()`)
 
 func TestQueueSetsAsideJobThatKillsItsWorker(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	putFragile(a, "poison")
 	putFragile(a, "bed 1")
 	worker := startPython(a, restarted+`
@@ -115,9 +116,9 @@ for job in er.queue('water', ttl=5):
 
 func TestQueueNeverCountsACommandThatCannotStart(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	putFragile(a, "bed 1")
-	WriteProgram(t, a.Path("broken"), "#!"+a.Path("missing")+"\n")
+	harness.WriteProgram(t, a.Path("broken"), "#!"+a.Path("missing")+"\n")
 	for range 12 { // more than the returns that are free
 		a.Expect(1, "broken", "queue", "work", testQueue, "--", a.Path("broken"))
 	}

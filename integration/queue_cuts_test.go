@@ -13,37 +13,38 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 func TestQueueThroughPowerCuts(t *testing.T) {
 	t.Parallel()
 	t.Run("UDP", func(t *testing.T) {
-		c := &Cluster{T: t, Net: lab.New(t, 3)}
+		c := &harness.Cluster{T: t, Net: lab.New(t, 3)}
 		for i := range 3 {
-			c.Agents = append(c.Agents, NewAgent(t, c.Net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521"))
+			c.Agents = append(c.Agents, harness.NewAgent(t, c.Net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521"))
 		}
 		newWorkshop(c).survive()
 	})
 	t.Run("Mosquitto", func(t *testing.T) {
-		c, _ := ThroughBroker(t, false)
+		c, _ := harness.ThroughBroker(t, false)
 		newWorkshop(c).survive()
 	})
 }
 
 // workshop is a cluster whose devices each have a card and a process of queueWorkers.
 type workshop struct {
-	*Cluster
+	*harness.Cluster
 	journal jobJournal
-	cards   map[*Agent]*lab.Card
-	workers map[*Agent]*lab.Process
+	cards   map[*harness.Agent]*lab.Card
+	workers map[*harness.Agent]*lab.Process
 	jobs    int // given to the producers so far
 }
 
-func newWorkshop(c *Cluster) *workshop {
+func newWorkshop(c *harness.Cluster) *workshop {
 	w := &workshop{
 		Cluster: c, journal: jobJournal(filepath.Join(c.T.TempDir(), "journal")),
-		cards: map[*Agent]*lab.Card{}, workers: map[*Agent]*lab.Process{},
+		cards: map[*harness.Agent]*lab.Card{}, workers: map[*harness.Agent]*lab.Process{},
 	}
 	for _, a := range c.Agents {
 		w.cards[a] = lab.NewCard(c.T, c.T.TempDir(), 256)
@@ -56,11 +57,11 @@ func newWorkshop(c *Cluster) *workshop {
 	return w
 }
 
-func (w *workshop) startWorkers(a *Agent) {
+func (w *workshop) startWorkers(a *harness.Agent) {
 	w.workers[a] = w.Net.Start(a.Number, lab.Command{
 		Name: "the workers of " + a.Name(),
 		Args: []string{os.Args[0], a.Name(), string(w.journal), a.Path("hold")},
-		Env:  append(slices.Clone(a.Env), EnvRole+"="+roleQueueWorkers),
+		Env:  append(slices.Clone(a.Env), harness.EnvRole+"="+roleQueueWorkers),
 	})
 }
 
@@ -92,8 +93,8 @@ func (w *workshop) survive() {
 }
 
 // cutDuringWork puts jobsPerCut jobs, and cuts the power of the victims after half of them.
-func (w *workshop) cutDuringWork(victims ...*Agent) {
-	ctx, cancel := context.WithTimeout(w.T.Context(), 5*time.Minute*Slowness)
+func (w *workshop) cutDuringWork(victims ...*harness.Agent) {
+	ctx, cancel := context.WithTimeout(w.T.Context(), 5*time.Minute*harness.Slowness)
 	var puts sync.WaitGroup
 	defer puts.Wait()
 	defer cancel()
@@ -105,7 +106,7 @@ func (w *workshop) cutDuringWork(victims ...*Agent) {
 		puts.Wait() // the victim falls behind a snapshot
 	}
 	for _, a := range victims {
-		ShellIn(w.T, a.Dir, "rm hold")
+		harness.ShellIn(w.T, a.Dir, "rm hold")
 		a.Start()
 		w.startWorkers(a)
 	}
@@ -116,21 +117,21 @@ func (w *workshop) cutDuringWork(victims ...*Agent) {
 }
 
 // occupy puts single jobs until each victim has one that it does not finish.
-func (w *workshop) occupy(ctx context.Context, victims []*Agent) {
+func (w *workshop) occupy(ctx context.Context, victims []*harness.Agent) {
 	for _, a := range victims {
-		ShellIn(w.T, a.Dir, "touch hold")
+		harness.ShellIn(w.T, a.Dir, "touch hold")
 	}
 	lab.Eventually(w.T, "each victim holds a job", time.Minute, func() (err error) {
 		w.put(ctx, w.jobs)
 		w.jobs++
 		for _, a := range victims {
-			err = errors.Join(err, Lacking(w.workers[a].Log(), "holding"))
+			err = errors.Join(err, harness.Lacking(w.workers[a].Log(), "holding"))
 		}
 		return err
 	})
 }
 
-func (w *workshop) cutPower(victims []*Agent) {
+func (w *workshop) cutPower(victims []*harness.Agent) {
 	for _, a := range victims {
 		a.Proc.Pause()
 	}
@@ -147,7 +148,7 @@ func (w *workshop) cutPower(victims []*Agent) {
 	}
 }
 
-func (w *workshop) killWorkers(a *Agent) {
+func (w *workshop) killWorkers(a *harness.Agent) {
 	if !w.workers[a].Running() {
 		w.T.Fatalf("the workers of %s ended by themselves", a)
 	}
@@ -194,7 +195,7 @@ func (w *workshop) put(ctx context.Context, n int) {
 			w.journal.add(stepPut, jobStep{ID: fmt.Sprint(id), Value: value})
 			return
 		}
-		if !Pause(ctx, 20*time.Millisecond) {
+		if !harness.Pause(ctx, 20*time.Millisecond) {
 			w.T.Errorf("put %s: %v", value, err)
 		}
 	}

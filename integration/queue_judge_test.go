@@ -8,6 +8,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/integration/harness"
 )
 
 const (
@@ -138,7 +140,7 @@ func TestQueueJudgeFindsEachFault(t *testing.T) {
 		for kind := range strings.FieldsSeq(story) {
 			steps = append(steps, jobStep{Kind: kind, ID: "1", Value: "a", Attempt: 1})
 		}
-		if err := Lacking(fmt.Sprint(judgeJobs(steps).faults), fault); err != nil {
+		if err := harness.Lacking(fmt.Sprint(judgeJobs(steps).faults), fault); err != nil {
 			t.Errorf("%s: %v", story, err)
 		}
 	}

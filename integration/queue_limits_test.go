@@ -11,6 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/app/queue"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -32,7 +33,7 @@ func takeAll(t *testing.T, limit int, code string, take func(name string) error)
 
 func TestQueueLimitsAreFindings(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	takeAll(t, lock.MaxSessionsAt(lock.KnownLevel()), api.CodeTooMany, func(name string) error {
 		_, err := a.Client.AcquireLock(t.Context(), "~"+name, client.AcquireOptions{TTL: 15 * time.Minute})
 		return err
@@ -54,7 +55,7 @@ func TestQueueLimitsAreFindings(t *testing.T) {
 
 func TestSessionsEndWithTheirGrant(t *testing.T) {
 	t.Parallel()
-	a := NewLoneAgent(t)
+	a := harness.NewLoneAgent(t)
 	a.StartAlone()
 	a.Must("init")
 	for _, name := range []string{"removed", "deleted", "kept"} {
@@ -67,7 +68,7 @@ func TestSessionsEndWithTheirGrant(t *testing.T) {
 		limited.Must("put", name+"/data", "stays")
 	}
 	awaitGone := func(key string) {
-		lab.Eventually(t, "the end of the session", time.Minute*Slowness, func() error {
+		lab.Eventually(t, "the end of the session", time.Minute*harness.Slowness, func() error {
 			if _, err := a.Client.Get(t.Context(), key, client.GetOptions{}); client.Code(err) != api.CodeNotFound {
 				return fmt.Errorf("the key %s is not gone: %v", key, err)
 			}

@@ -6,12 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 func TestQueueListShowsWorkersAndTimes(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	shows := func(pattern string, args ...string) {
 		t.Helper()
 		lab.Eventually(t, pattern, time.Minute, func() error {

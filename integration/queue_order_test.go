@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -16,7 +17,7 @@ for job in er.queue('water', ttl=5):
     with job:
         print(job.value)
         if (job.value, job.attempts) == ('open', 1): signal.pause()`
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	putOpenAndClose(a)
 	first := startPython(a, script)
 	awaitOutput(t, first, "open")
@@ -28,7 +29,7 @@ for job in er.queue('water', ttl=5):
 
 func TestQueueKeepsOrderThroughCrashOfDevice(t *testing.T) {
 	t.Parallel()
-	c := ReleasedCluster(t, "")
+	c := harness.ReleasedCluster(t, "")
 	a := c.Others(c.AwaitLeader(c.Agents))[0]
 	putOpenAndClose(a)
 	first := work(a, keepJob, "--ttl", "5s")
@@ -58,7 +59,7 @@ async def main():
             try: await asyncio.Event().wait()
             finally: await asyncio.sleep(3)
 asyncio.run(main())`
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	for _, start := range []func() *lab.Process{
 		func() *lab.Process { return work(a, keepJob, "--finish", "3s") },
 		func() *lab.Process { return startPython(a, script) },
@@ -81,7 +82,7 @@ asyncio.run(main())`
 
 func TestQueueKeepsOrderThroughFailure(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	putOpenAndClose(a, "--ordered")
 	awaitOutput(t, work(a, `job=$(cat); test "$job $EDGERAFT_ATTEMPT" != "open 1" && echo $job`), "open\nclose\n")
 }
@@ -89,7 +90,7 @@ func TestQueueKeepsOrderThroughFailure(t *testing.T) {
 // The TTL is so long that no renewal can be the sign of life.
 func TestQueueWorkersPassALivingWorker(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	putOpenAndClose(a)
 	putFragile(a, "third")
 	awaitOutput(t, work(a, keepJob, "--ttl", "15m"), "working")

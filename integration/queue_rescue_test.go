@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 )
 
 func TestQueueOutlastsRestoreAndRecover(t *testing.T) {
 	t.Parallel()
-	c := ReleasedCluster(t, "")
+	c := harness.ReleasedCluster(t, "")
 	survivor := c.Agents[0]
 	failed := survivor.AwaitCLI("queue", "put", "--idempotency-key", "first", "--attempts", "1", testQueue, "bed 1")
 	failAll(survivor)
@@ -20,17 +21,17 @@ func TestQueueOutlastsRestoreAndRecover(t *testing.T) {
 	backup := survivor.Path("backup")
 	survivor.MustDecide(t, "backup", backup)
 
-	old := ClusterIDOf(t, survivor)
+	old := harness.ClusterIDOf(t, survivor)
 	for _, a := range c.Others(survivor) {
 		a.Proc.Kill()
 	}
 	worker.Kill()
-	fresh := LoneAgent(t)
+	fresh := harness.LoneAgent(t)
 	fresh.MustDecide(t, "restore", backup)
-	AwaitNoLeader(t, survivor)
+	harness.AwaitNoLeader(t, survivor)
 	survivor.AwaitCLI("recover", "--yes", "--cluster-id", old)
 
-	for _, a := range []*Agent{fresh, survivor} {
+	for _, a := range []*harness.Agent{fresh, survivor} {
 		awaitQueue(a, api.Queue{Waiting: 2, Failed: 1})
 		answersWith(a, "queue list water failed", "bed 1", "no water")
 		later := putFragile(a, "bed 4")
@@ -43,7 +44,7 @@ func TestQueueOutlastsRestoreAndRecover(t *testing.T) {
 
 func TestQueueRefusesARepeatedPutThatARestoreHasUndone(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	put := func(key string) []string {
 		return []string{"queue", "put", "--ordered", "--idempotency-key", key, testQueue, key}
 	}

@@ -9,12 +9,13 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client/held"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 func TestQueueKeepsJobOfCancelledFunction(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	putFragile(a, "bed 1")
 	workOnce := func(last func(held.Job)) {
 		ctx, stop := context.WithCancel(t.Context())
@@ -37,7 +38,7 @@ func TestQueueKeepsJobOfCancelledFunction(t *testing.T) {
 // A prompt in the background of a terminal stops the whole group like this.
 func TestQueueEndsCommandThatIsStopped(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	putFragile(a, "bed 1")
 	worker := work(a, `test "$(cut -d" " -f6 /proc/$$/stat)" = $PPID && echo own session; kill -STOP 0`, "--max-time", "3s")
 	awaitOutput(t, worker, "own session")
@@ -46,7 +47,7 @@ func TestQueueEndsCommandThatIsStopped(t *testing.T) {
 
 func TestQueueWaitsForWorkInTheBackground(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	// The first process ends after the command, and the second one is a daemon.
 	const late = `(while kill -0 $$ 2>/dev/null; do :; done; echo late work) & setsid sleep 600 &`
 	worker := work(a, `if test "$(cat)" = endless; then sleep 600 & else `+late+` fi`)
@@ -61,9 +62,9 @@ func TestQueueWaitsForWorkInTheBackground(t *testing.T) {
 
 func TestQueueJobUsesTheCommandLine(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	putFragile(a, "bed 1")
-	work(a, strings.Join(Program, " ")+` put --lock "$EDGERAFT_LOCK" --token "$EDGERAFT_TOKEN" watered -`)
+	work(a, strings.Join(harness.Program, " ")+` put --lock "$EDGERAFT_LOCK" --token "$EDGERAFT_TOKEN" watered -`)
 	awaitQueue(a, api.Queue{})
 	answersWith(a, "get watered", "bed 1")
 }
@@ -77,7 +78,7 @@ func TestQueueTellsWorkerOfDroppedJob(t *testing.T) {
 			while (!job.isLost()) await new Promise((resolve) => setTimeout(resolve, 10));
 			console.log('told');
 		}, new AbortController().signal);`
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	workers := []*lab.Process{
 		work(a, `trap "echo told; exit" TERM; echo working; sleep 600 & wait`),
 		startPython(a, "for job in er.queue('water'):\n    with job: print('working'); job.lost.wait(); print('told')"),
@@ -99,7 +100,7 @@ func TestQueueTellsWorkerOfDroppedJob(t *testing.T) {
 
 func TestQueueWorkerFinishesItsJob(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	putOpenAndClose(a, "--attempts", "1")
 	worker := work(a, "echo working; until test -e "+a.Path("opened")+"; do sleep 0.05; done", "--finish", "10m")
 	awaitOutput(t, worker, "working")
@@ -107,7 +108,7 @@ func TestQueueWorkerFinishesItsJob(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitOutput(t, worker, "to finish")
-	WriteProgram(t, a.Path("opened"), "")
+	harness.WriteProgram(t, a.Path("opened"), "")
 	if err := worker.Wait(time.Minute); err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +122,7 @@ func TestQueueWorkerFinishesItsJob(t *testing.T) {
 
 func TestQueueKeepsOverdueJobWithItsFunction(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	putFragile(a, "bed 1")
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -139,7 +140,7 @@ func TestQueueKeepsOverdueJobWithItsFunction(t *testing.T) {
 
 func TestQueueEndsPythonWorkerThatHangs(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	putFragile(a, "bed 1")
 	worker := startPython(a, "for job in er.queue('water', ttl=5, max_time=0.1, kill_after=0.1):\n    with job: signal.pause()")
 	awaitOutput(t, worker, "so this program ends")

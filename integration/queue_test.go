@@ -8,12 +8,13 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 func TestQueueCommands(t *testing.T) {
 	t.Parallel()
-	c := ReleasedCluster(t, "")
+	c := harness.ReleasedCluster(t, "")
 	one, two, three := c.Agents[0], c.Agents[1], c.Agents[2]
 	first := one.AwaitCLI("queue", "put", "--idempotency-key", "first", testQueue, "bed 1")
 	second := putFragile(two, "bed 2")
@@ -35,7 +36,7 @@ func TestQueueCommands(t *testing.T) {
 	answersWith(one, "queue retry water", "1")
 	awaitOutput(t, worker, retried+" 3 bed 3")
 	awaitQueue(three, api.Queue{})
-	lab.Eventually(t, "the finding ends", time.Minute*Slowness, func() error {
+	lab.Eventually(t, "the finding ends", time.Minute*harness.Slowness, func() error {
 		if found := fmt.Sprint(three.MustStatus().Findings); strings.Contains(found, "queue_failed") {
 			return fmt.Errorf("findings are %s", found)
 		}
@@ -45,7 +46,7 @@ func TestQueueCommands(t *testing.T) {
 
 func TestQueueKeepsJobOfStoppedCommand(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	putFragile(a, "bed 1")
 	worker := work(a, keepJob)
 	awaitOutput(t, worker, "working")
@@ -53,7 +54,7 @@ func TestQueueKeepsJobOfStoppedCommand(t *testing.T) {
 	answersWith(a, "queue list water waiting", "bed 1")
 
 	a.Expect(1, "find the command", "queue", "work", testQueue, "--", a.Path("missing"))
-	WriteProgram(t, a.Path("broken"), "#!"+a.Path("missing")+"\n")
+	harness.WriteProgram(t, a.Path("broken"), "#!"+a.Path("missing")+"\n")
 	a.Expect(1, "broken", "queue", "work", testQueue, "--", a.Path("broken"))
 	answersWith(a, "queue list water waiting", "bed 1")
 
@@ -68,7 +69,7 @@ func TestQueueEndsCommandOfDeadWorker(t *testing.T) {
 	for name, strike := range map[string]func(*lab.Process){"SIGKILL": (*lab.Process).Kill, "SIGSTOP": (*lab.Process).Pause} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a := LoneAgent(t)
+			a := harness.LoneAgent(t)
 			a.Env = append(a.Env, "VALVE="+a.Path("valve"))
 			id := a.Must("queue", "put", testQueue, "bed 1")
 			first := work(a, `trap "" TERM; exec 9>"$VALVE"; flock 9; sleep 600 & echo working; wait`)
@@ -76,7 +77,7 @@ func TestQueueEndsCommandOfDeadWorker(t *testing.T) {
 			second := work(a, `flock --nonblock "$VALVE" echo alone; `+printJob)
 			strike(first)
 			awaitOutput(t, second, id+" 2 bed 1")
-			if err := Lacking(second.Log(), "alone"); err != nil {
+			if err := harness.Lacking(second.Log(), "alone"); err != nil {
 				t.Errorf("two commands had the job at once: %v", err)
 			}
 			awaitQueue(a, api.Queue{})
@@ -88,7 +89,7 @@ func TestQueueEndsCommandOfDeadWorker(t *testing.T) {
 func TestQueueRepeatsLargeRetryAndDrop(t *testing.T) {
 	t.Parallel()
 	const jobs = 520
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	for range jobs {
 		if _, err := a.Client.PutJob(t.Context(), testQueue, nil, client.JobOptions{Attempts: 1}); err != nil {
 			t.Fatal(err)
@@ -118,7 +119,7 @@ func TestQueueRepeatsLargeRetryAndDrop(t *testing.T) {
 
 func TestQueueLeavesRoomWhenFull(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	value := strings.Repeat("v", 60<<10)
 	for size := 0; ; size += len(value) {
 		_, err := a.Client.PutJob(t.Context(), testQueue, []byte(value), client.JobOptions{})
@@ -139,7 +140,7 @@ func TestQueueLeavesRoomWhenFull(t *testing.T) {
 
 func TestQueueAndPresenceUnderGrants(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	sender := grant(a, "sender", "--enqueue water")
 	pump := grant(a, "pump", "--queue water")
 	sensor := grant(a, "sensor", "--write alive/")

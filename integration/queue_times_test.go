@@ -5,17 +5,18 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 )
 
 // bootAs starts a killed agent as after a reboot, in which its uptime clock has begun anew.
-func bootAs(a *Agent, id string) {
+func bootAs(a *harness.Agent, id string) {
 	a.Env = append(a.Env, "BOOT_ID="+id)
 	a.Start()
 }
 
 func TestQueueDeadlineOutlastsItsDeviceButNoBlackout(t *testing.T) {
 	t.Parallel()
-	c := ReleasedCluster(t, "")
+	c := harness.ReleasedCluster(t, "")
 	one, two, three := c.Agents[0], c.Agents[1], c.Agents[2]
 	put := []string{"queue", "put", "--idempotency-key", "first", "--after", "1s", "--within", "1h", testQueue, "in time"}
 	id := one.AwaitCLI(put...)
@@ -52,7 +53,7 @@ func TestQueueDeadlineOutlastsItsDeviceButNoBlackout(t *testing.T) {
 // Cluster time stands still in the outage, so by that clock the job is still in time afterwards.
 func TestQueueDeadlineCountsAnOutage(t *testing.T) {
 	t.Parallel()
-	c := ReleasedCluster(t, "")
+	c := harness.ReleasedCluster(t, "")
 	one := c.Agents[0]
 	one.AwaitCLI("queue", "put", "--idempotency-key", "first", "--within", "1h", testQueue, "patient")
 	one.Must("queue", "put", "--within", "15s", testQueue, "urgent")
@@ -70,7 +71,7 @@ func TestQueueDeadlineCountsAnOutage(t *testing.T) {
 // Each try ends at the agent after 10 s, so the try that succeeds has begun less than 9 s before.
 func TestQueueDeadlineCountsFromTheFirstTry(t *testing.T) {
 	t.Parallel()
-	c := ReleasedCluster(t, "")
+	c := harness.ReleasedCluster(t, "")
 	one := c.Agents[0]
 	one.AwaitCLI("queue", "put", "--idempotency-key", "first", "--ordered", testQueue, "first")
 	work(one, printJob)
@@ -78,7 +79,7 @@ func TestQueueDeadlineCountsFromTheFirstTry(t *testing.T) {
 	for _, a := range c.Others(one) {
 		a.Proc.Kill()
 	}
-	AwaitNoLeader(t, one)
+	harness.AwaitNoLeader(t, one)
 	one.Run("queue", "put", "--timeout", "2m", "--within", "9s", testQueue, "typed")
 	awaitOutput(t, startPython(one, "print('putting'); edgeraft.connect(timeout=120).queue('water').put('coded', within=9)"), "putting")
 	<-time.After(12 * time.Second) // the outage

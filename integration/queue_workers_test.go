@@ -76,3 +76,9 @@ func (w queueWorkers) tap(socket string) http.Handler {
 	}
 	return proxy
 }
+
+// runQueueWorkers is the helper program of roleQueueWorkers. It ends only with an error.
+func runQueueWorkers(args []string) error {
+	workers := queueWorkers{device: args[0], journal: jobJournal(args[1]), holdFile: args[2]}
+	return fmt.Errorf("the workers have ended: %w", workers.run())
+}

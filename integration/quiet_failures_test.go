@@ -6,15 +6,16 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 func TestQuietFailuresAreFindings(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 2)
-	b := NewBroker(t, net, 2, true)
+	b := harness.NewBroker(t, net, 2, true)
 	b.Start()
-	a := NewAgent(t, net, 1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_ON_ALARM=/bin/echo --to me", "EDGERAFT_LIMITS_COMMAND_BYTES=1MiB",
+	a := harness.NewAgent(t, net, 1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_ON_ALARM=/bin/echo --to me", "EDGERAFT_LIMITS_COMMAND_BYTES=1MiB",
 		"EDGERAFT_HOME_ASSISTANT=mqtts://edgeraft:not it@"+net.Addr(2), "EDGERAFT_MQTT_CA_FILE="+b.Path("ca.pem"))
 	a.Start()
 	a.Must("init")
@@ -34,7 +35,7 @@ func TestQuietFailuresAreFindings(t *testing.T) {
 func TestSmallMTUIsAFinding(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "nft", "nftables")
-	c := QuietCluster(t)
+	c := harness.QuietCluster(t)
 	leader := c.AwaitLeader(c.Agents)
 	victim := c.Others(leader)[0]
 	nft := func(rules string) {

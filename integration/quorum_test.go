@@ -4,13 +4,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 func TestJoinAsNewKeepsTheQuorum(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := &Cluster{T: t, Net: net, Agents: WithKey(t, net, 3, append(PeersOf(3), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)}
+	c := &harness.Cluster{T: t, Net: net, Agents: harness.WithKey(t, net, 3, append(harness.PeersOf(3), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)}
 	for _, a := range c.Agents {
 		a.Start()
 	}

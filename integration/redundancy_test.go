@@ -4,13 +4,14 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 func TestFollowersThatDoNotReachEachOther(t *testing.T) {
 	t.Parallel()
 	alarms := newAlarmLog(t)
-	c := NewCluster(t, lab.New(t, 3), alarms.setting())
+	c := harness.NewCluster(t, lab.New(t, 3), alarms.setting())
 	c.Net.ClientIsolation(true, 2, 3)
 	c.Form()
 	c.Agents[0].Fails([]string{"status", "--wait", "5s"}, 1, "was not reached")
@@ -25,7 +26,7 @@ func TestFollowersThatDoNotReachEachOther(t *testing.T) {
 
 func TestADemotedThirdDevice(t *testing.T) {
 	t.Parallel()
-	c := QuietCluster(t)
+	c := harness.QuietCluster(t)
 	awaitFine(c)
 	c.Agents[0].Must("members", "demote", c.Agents[2].Name())
 	var next string
@@ -39,9 +40,9 @@ func TestADemotedThirdDevice(t *testing.T) {
 func TestTheOnlyBrokerRunsOnAMember(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	b := NewBroker(t, net, 2, false)
+	b := harness.NewBroker(t, net, 2, false)
 	b.Start()
-	c := NewCluster(t, net, b.Settings("mqtt")...)
+	c := harness.NewCluster(t, net, b.Settings("mqtt")...)
 	c.Form()
 	for _, a := range c.Agents {
 		a.AwaitFinding("single_point", "if "+c.Agents[1].Name()+" fails", "broker")
@@ -51,27 +52,27 @@ func TestTheOnlyBrokerRunsOnAMember(t *testing.T) {
 func TestASpareBrokerCountsOnlyIfItAnswersElsewhere(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	first := NewBroker(t, net, 1, false)
+	first := harness.NewBroker(t, net, 1, false)
 	first.Start()
 	brokers := fmt.Sprintf("EDGERAFT_MQTT_BROKERS=mqtt://%s:1883,mqtt://%[1]s,mqtt://%s", net.Addr(1), net.Addr(2))
-	c := NewCluster(t, net, "EDGERAFT_TRANSPORTS=mqtt", brokers)
+	c := harness.NewCluster(t, net, "EDGERAFT_TRANSPORTS=mqtt", brokers)
 	c.Form()
 	c.Agents[2].Fails([]string{"status", "--wait", "5s"}, 1, "was not reached")
 	c.Agents[2].AwaitFinding("awaiting_redundancy", "spare MQTT broker")
-	NewBroker(t, net, 2, false).Start()
+	harness.NewBroker(t, net, 2, false).Start()
 	awaitFine(c)
 }
 
 func TestCertificatesThatExpire(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 4)
-	b := NewBroker(t, net, 4, true) // its certificates are a year old, and have 30 days left
+	b := harness.NewBroker(t, net, 4, true) // its certificates are a year old, and have 30 days left
 	b.Start()
 	alarms := newAlarmLog(t)
 	settings := append(b.Settings("mqtt"), alarms.setting(), "EDGERAFT_MQTT_EXPIRY_WARNING=31d")
 	cert, key := b.ClientCert("device", true)
-	c := &Cluster{T: t, Net: net, Agents: []*Agent{NewAgent(t, net, 1, settings...), NewAgent(t, net, 2, settings...)}}
-	c.Agents = append(c.Agents, NewAgent(t, net, 3, append(settings, "EDGERAFT_MQTT_CERT_FILE="+cert, "EDGERAFT_MQTT_KEY_FILE="+key)...))
+	c := &harness.Cluster{T: t, Net: net, Agents: []*harness.Agent{harness.NewAgent(t, net, 1, settings...), harness.NewAgent(t, net, 2, settings...)}}
+	c.Agents = append(c.Agents, harness.NewAgent(t, net, 3, append(settings, "EDGERAFT_MQTT_CERT_FILE="+cert, "EDGERAFT_MQTT_KEY_FILE="+key)...))
 	c.Form()
 	c.AwaitScreens("certificate of the MQTT broker expires on", "certificate of "+c.Agents[2].Name()+" expires on")
 	c.Agents[2].Doctor().Must(t, "broker", "warning", "this device's certificate")

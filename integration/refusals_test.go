@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -78,7 +79,7 @@ var withoutRefusal = []string{
 
 func TestARefusedCommandChangesNothing(t *testing.T) {
 	t.Parallel()
-	a := NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_METRICS_LISTEN=127.0.0.1:9100") // a port that is taken
+	a := harness.NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_METRICS_LISTEN=127.0.0.1:9100") // a port that is taken
 	a.Start()
 	a.Must("init")
 	a.Must("put", "door", "closed", "--idempotency-key", "used")
@@ -130,7 +131,7 @@ func allCommands(t *testing.T) (names []string) {
 }
 
 // wholeState describes the files, members, keys, locks, queues and services.
-func wholeState(a *Agent) string {
+func wholeState(a *harness.Agent) string {
 	s, err := a.Status()
 	if err != nil {
 		a.T.Fatal(err)

@@ -16,14 +16,15 @@ import (
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 // twins writes two keys in one transaction, repeatedly and on alternating devices.
-func twins(ctx context.Context, agents []*Agent) {
+func twins(ctx context.Context, agents []*harness.Agent) {
 	for n := 0; ctx.Err() == nil; n++ {
 		value := fmt.Sprint(n)
-		one, cancel := context.WithTimeout(ctx, 2*time.Second*Slowness)
+		one, cancel := context.WithTimeout(ctx, 2*time.Second*harness.Slowness)
 		_, _ = agents[n%len(agents)].Client.Txn(one, api.Txn{Then: []api.Operation{
 			{Op: "put", Key: "left", Bytes: api.BytesOf([]byte(value))}, {Op: "put", Key: "right", Bytes: api.BytesOf([]byte(value))},
 		}})
@@ -55,7 +56,7 @@ func stateIn(file string) (*kv.Store, uint64, error) {
 func TestBackupWhileTheLeaderDies(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := &Cluster{T: t, Net: net, Agents: []*Agent{NewAgent(t, net, 1), NewAgent(t, net, 2), NewAgent(t, net, 3)}}
+	c := &harness.Cluster{T: t, Net: net, Agents: []*harness.Agent{harness.NewAgent(t, net, 1), harness.NewAgent(t, net, 2), harness.NewAgent(t, net, 3)}}
 	c.Form()
 	fillState(t, c.Agents[0], 30)
 	ctx, stop := context.WithCancel(t.Context())
@@ -106,7 +107,7 @@ func TestBackupWhileTheLeaderDies(t *testing.T) {
 func TestARestoreIsKilled(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 4)
-	source := NewAgent(t, net, 4)
+	source := harness.NewAgent(t, net, 4)
 	source.Start()
 	source.Must("init")
 	const values = 100 // of 60 KB
@@ -116,7 +117,7 @@ func TestARestoreIsKilled(t *testing.T) {
 	source.Proc.Kill()
 	brokenOff := 0
 	for i := range 3 {
-		a := NewAgent(t, net, i+1)
+		a := harness.NewAgent(t, net, i+1)
 		a.Env = append(a.Env, fmt.Sprint("EDGERAFT_CLUSTER=apart-", i))
 		a.Start()
 		a.Must("init")
@@ -125,7 +126,7 @@ func TestARestoreIsKilled(t *testing.T) {
 			_, err := a.CLI("", "restore", file)
 			ended <- err
 		}()
-		lab.Eventually(t, "the restore is under way", 30*time.Second*Slowness, func() error {
+		lab.Eventually(t, "the restore is under way", 30*time.Second*harness.Slowness, func() error {
 			if st, err := a.Status(); err != nil || st.Node.Last < uint64(20+30*i) {
 				return fmt.Errorf("at %d: %w", st.Node.Last, err)
 			}
@@ -134,7 +135,7 @@ func TestARestoreIsKilled(t *testing.T) {
 		a.Proc.Kill()
 		said := <-ended
 		a.Start()
-		AwaitVoters(t, a)
+		harness.AwaitVoters(t, a)
 		state, err := stateOf(t, a)
 		if keys := strings.Count(state, "\n"); err != nil || keys != 0 && keys != values || said == nil && keys != values {
 			t.Errorf("killed while its log had about %d entries: %d keys of %d, %v; the command said %v", 20+30*i, keys, values, err, said)
@@ -142,7 +143,7 @@ func TestARestoreIsKilled(t *testing.T) {
 		if said != nil {
 			brokenOff++
 		}
-		if said != nil && ExitCodeOf(said) != 3 {
+		if said != nil && harness.ExitCodeOf(said) != 3 {
 			t.Errorf("the agent went away, and the command said %v", said)
 		}
 		a.Proc.Kill()
@@ -157,30 +158,30 @@ func TestARestoreIsKilled(t *testing.T) {
 func TestTwoSurvivorsRecoveredAtOnce(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	var agents []*Agent
+	var agents []*harness.Agent
 	for i := range 3 {
-		agents = append(agents, NewAgent(t, net, i+1))
+		agents = append(agents, harness.NewAgent(t, net, i+1))
 	}
-	FormOf(t, agents...)
+	harness.FormOf(t, agents...)
 	agents[0].Must("put", "kept", "v")
-	old := ClusterIDOf(t, agents[0])
+	old := harness.ClusterIDOf(t, agents[0])
 	for _, a := range agents {
 		a.Proc.Kill()
 	}
 	for _, a := range agents[:2] {
 		a.Start()
-		lab.Eventually(t, "the device is recovered", 60*time.Second*Slowness, func() error {
+		lab.Eventually(t, "the device is recovered", 60*time.Second*harness.Slowness, func() error {
 			_, err := a.CLI("", "recover", "--yes", "--cluster-id", old) // refused while it listens for the others
 			return err
 		})
-		a.Proc.Terminate(30 * time.Second * Slowness)
+		a.Proc.Terminate(30 * time.Second * harness.Slowness)
 	}
 	for _, a := range agents[:2] {
 		a.Start()
 	}
-	AwaitVoters(t, agents[0])
-	AwaitVoters(t, agents[1])
-	one, two := ClusterIDOf(t, agents[0]), ClusterIDOf(t, agents[1])
+	harness.AwaitVoters(t, agents[0])
+	harness.AwaitVoters(t, agents[1])
+	one, two := harness.ClusterIDOf(t, agents[0]), harness.ClusterIDOf(t, agents[1])
 	if one == two || one == old || two == old {
 		t.Fatalf("the clusters are %s and %s, and were %s", one, two, old)
 	}
@@ -192,8 +193,8 @@ func TestTwoSurvivorsRecoveredAtOnce(t *testing.T) {
 		}
 	}
 	agents[1].Must("join", "--as-new", "--yes")
-	AwaitVoters(t, agents[:2]...)
-	if got := agents[1].Must("get", "whose"); got != "one" || ClusterIDOf(t, agents[1]) != one {
+	harness.AwaitVoters(t, agents[:2]...)
+	if got := agents[1].Must("get", "whose"); got != "one" || harness.ClusterIDOf(t, agents[1]) != one {
 		t.Errorf("whose is %q", got)
 	}
 }

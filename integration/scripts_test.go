@@ -4,11 +4,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 // runTwice runs a command two times. Only the second run must find nothing to do.
-func runTwice(a *Agent, args ...string) {
+func runTwice(a *harness.Agent, args ...string) {
 	a.T.Helper()
 	for _, unchanged := range []bool{false, true} {
 		if out := a.Must(append(args, "--json")...); strings.Contains(out, `"unchanged":true`) != unchanged {
@@ -20,8 +21,8 @@ func runTwice(a *Agent, args ...string) {
 func TestScriptRunsTwice(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 2)
-	one := NewAgent(t, net, 1)
-	two := NewAgent(t, net, 2)
+	one := harness.NewAgent(t, net, 1)
+	two := harness.NewAgent(t, net, 2)
 	one.Fails([]string{"status", "--wait", "1s"}, 3, "was not reached")
 	runTwice(one, "init", "--if-needed")
 	one.Start()
@@ -30,7 +31,7 @@ func TestScriptRunsTwice(t *testing.T) {
 
 	file := two.Path("invitation")
 	writeFile(t, file, []byte(two.Must("keygen")))
-	two.Fails([]string{"join", "--file", file, "--wait", "1s"}, ExitNo, "keeps trying")
+	two.Fails([]string{"join", "--file", file, "--wait", "1s"}, harness.ExitNo, "keeps trying")
 	writeFile(t, file, []byte(one.Must("invite", "--for", "14d")))
 	runTwice(two, "join", "--file", file, "--replace-key", "--if-needed", "--wait", "2m")
 	two.Must("put", "door", "closed")
@@ -43,27 +44,27 @@ func TestScriptRunsTwice(t *testing.T) {
 	runTwice(one, "members", "promote", "--if-needed", "attic")
 	runTwice(one, "members", "add", "--if-needed", "abcdefgh234567ab", "--name", "spare")
 	runTwice(one, "members", "remove", "--if-needed", "spare")
-	one.Fails([]string{"members", "remove", "spare"}, ExitNo, "there is no member")
+	one.Fails([]string{"members", "remove", "spare"}, harness.ExitNo, "there is no member")
 }
 
 func TestInitAfterJoin(t *testing.T) {
 	t.Parallel()
-	a := NewAgent(t, lab.New(t, 1), 1)
+	a := harness.NewAgent(t, lab.New(t, 1), 1)
 	writeFile(t, a.Path("invitation"), []byte(a.Must("keygen")))
 	a.Must("join", "--file", a.Path("invitation"))
-	a.Fails([]string{"init"}, ExitNo, "--anyway")
+	a.Fails([]string{"init"}, harness.ExitNo, "--anyway")
 	a.Start()
-	a.Fails([]string{"init", "--if-needed"}, ExitNo, "--anyway")
+	a.Fails([]string{"init", "--if-needed"}, harness.ExitNo, "--anyway")
 	a.Must("init", "--anyway")
 	a.Must("status", "--wait", "2m", "--until", "member")
 }
 
 func TestRefusedInitMakesNoKey(t *testing.T) {
 	t.Parallel()
-	a := NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_BOOTSTRAP_EXPECT=3")
+	a := harness.NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_BOOTSTRAP_EXPECT=3")
 	a.Start()
 	before := setupFiles(a)
-	a.Fails([]string{"init"}, ExitNo, "expects 3 devices")
+	a.Fails([]string{"init"}, harness.ExitNo, "expects 3 devices")
 	if after := setupFiles(a); after != before {
 		t.Errorf("the files changed from\n%s\nto\n%s", before, after)
 	}

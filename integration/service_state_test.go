@@ -12,19 +12,20 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 func TestFailingProgramsAreFindingsEverywhere(t *testing.T) {
 	t.Parallel()
-	c := QuietCluster(t)
+	c := harness.QuietCluster(t)
 	first := c.Agents[0]
 	broken := filepath.Join(t.TempDir(), "broken")
 	if err := os.WriteFile(broken, []byte("#!/no/such/interpreter\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	for name, command := range map[string]string{"x": "false", "y": broken} {
-		c.Net.Start(first.Number, lab.Command{Name: name, Env: first.Env, Args: append(slices.Clone(Program), "lock", "--restart", name, "--", command)})
+		c.Net.Start(first.Number, lab.Command{Name: name, Env: first.Env, Args: append(slices.Clone(harness.Program), "lock", "--restart", name, "--", command)})
 	}
 	for _, a := range c.Agents {
 		a.AwaitFinding("service_failing")
@@ -33,7 +34,7 @@ func TestFailingProgramsAreFindingsEverywhere(t *testing.T) {
 }
 
 // keepReporting stands in for the supervisor of a service until the test ends.
-func keepReporting(t *testing.T, a *Agent, name string, report api.ProgramReport) {
+func keepReporting(t *testing.T, a *harness.Agent, name string, report api.ProgramReport) {
 	var calls sync.WaitGroup
 	t.Cleanup(calls.Wait)
 	calls.Go(func() {
@@ -46,7 +47,7 @@ func keepReporting(t *testing.T, a *Agent, name string, report api.ProgramReport
 }
 
 // startNumbered defines a service with a holder, a ready standby and one that is not. Each tenth fails.
-func startNumbered(t *testing.T, c *Cluster, i int) {
+func startNumbered(t *testing.T, c *harness.Cluster, i int) {
 	name := fmt.Sprintf("service-%02d", i)
 	holder := c.Agents[i%3]
 	if err := holder.Client.DefineService(t.Context(), api.ServiceSpec{Name: name, Units: []string{name + ".service"}}); err != nil {
@@ -70,13 +71,13 @@ func startNumbered(t *testing.T, c *Cluster, i int) {
 
 func TestHundredServicesHaveOneAnswer(t *testing.T) {
 	t.Parallel()
-	c := QuietCluster(t)
+	c := harness.QuietCluster(t)
 	var starts sync.WaitGroup
 	for i := range 100 {
 		starts.Go(func() { startNumbered(t, c, i) })
 	}
 	starts.Wait()
-	lab.Eventually(t, "all devices give one answer", time.Minute*Slowness, func() error {
+	lab.Eventually(t, "all devices give one answer", time.Minute*harness.Slowness, func() error {
 		var first []any
 		for _, a := range c.Agents {
 			s, err := a.Status()

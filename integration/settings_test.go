@@ -4,23 +4,24 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 func TestSettingsEditedWithoutARestart(t *testing.T) {
 	t.Parallel()
-	a := NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_DISCOVERY=off")
+	a := harness.NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_DISCOVERY=off")
 	a.Start()
 	a.Must("init")
 	file := a.Dir + "/edgeraft.toml"
 
-	AppendTo(t, file, "on_alarm = \"/bin/true\"\n")
+	harness.AppendTo(t, file, "on_alarm = \"/bin/true\"\n")
 	a.AwaitFinding("settings_changed", a.Name())
 	if r := a.Doctor(); r.Findings[0].Check != "settings" || r.Lacks("on_alarm", "ok", "") == nil {
 		t.Errorf("doctor judges the file:%s", r)
 	}
 
-	AppendTo(t, file, "log.level = \"debug\n")
+	harness.AppendTo(t, file, "log.level = \"debug\n")
 	a.Must("put", "door", "open")
 	a.Must("once", "job", "--", "true")
 	a.AwaitFinding("settings_invalid", a.Name())

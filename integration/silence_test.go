@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -13,19 +14,19 @@ func TestFencedProgramIsSilent(t *testing.T) {
 	const peer = 4
 	net := lab.New(t, peer)
 	tokens := net.ReceiveTokens(peer, lab.DropGone)
-	c := &Cluster{T: t, Net: net}
+	c := &harness.Cluster{T: t, Net: net}
 	for i := range 3 {
-		c.Agents = append(c.Agents, NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521",
+		c.Agents = append(c.Agents, harness.NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521",
 			"EDGERAFT_TIMING_HEARTBEAT=200ms", "EDGERAFT_TIMING_ELECTION=1s"))
 	}
 	c.Form()
 	var newest uint64
-	wrap := func(a *Agent, prefix string) {
+	wrap := func(a *harness.Agent, prefix string) {
 		net.Start(a.Number, lab.Command{
 			Name: "the wrapper of " + a.Name(), Env: a.Env,
 			Args: a.CommandLine("lock", "--ttl", "6s", "zigbee", "--", "bash", "-c", prefix+net.SendToken(peer)),
 		})
-		lab.Eventually(t, "the program on "+a.Name()+" sends", 10*LockTTL*Slowness, func() error {
+		lab.Eventually(t, "the program on "+a.Name()+" sends", 10*harness.LockTTL*harness.Slowness, func() error {
 			if tokens.Newest() == newest {
 				return fmt.Errorf("the newest token is still %d", newest)
 			}
@@ -39,7 +40,7 @@ func TestFencedProgramIsSilent(t *testing.T) {
 		net.Isolate(i + 1)
 		wrap(c.Agents[i+1], prefix)
 		net.Heal()
-		lab.Eventually(t, "the old connection ends", 10*LockTTL*Slowness, func() error {
+		lab.Eventually(t, "the old connection ends", 10*harness.LockTTL*harness.Slowness, func() error {
 			if tokens.Outdated() > 0 {
 				return fmt.Errorf("%d are open", tokens.Outdated())
 			}

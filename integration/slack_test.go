@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
@@ -18,7 +19,7 @@ func TestProgramKeepsItsTimerSlack(t *testing.T) {
 		t.Fatal(err)
 	}
 	net := lab.New(t, 1)
-	a := NewAgent(t, net, 1, "EDGERAFT_DISCOVERY=off")
+	a := harness.NewAgent(t, net, 1, "EDGERAFT_DISCOVERY=off")
 	a.Start()
 	clustertest.Init(t, a)
 	const script = `wrapper=$(awk '$1 == "PPid:" { print $2 }' /proc/$PPID/status); cat /proc/$wrapper/timerslack_ns /proc/self/timerslack_ns`

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -15,9 +16,9 @@ import (
 func TestSnapshots(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 4)
-	c := &Cluster{T: t, Net: net}
+	c := &harness.Cluster{T: t, Net: net}
 	for i := range 4 {
-		c.Agents = append(c.Agents, NewAgent(t, net, i+1, "EDGERAFT_LIMITS_LOG_BYTES=1048576"))
+		c.Agents = append(c.Agents, harness.NewAgent(t, net, i+1, "EDGERAFT_LIMITS_LOG_BYTES=1048576"))
 	}
 	newcomer := c.Agents[3]
 	c.Agents = c.Agents[:3]
@@ -65,7 +66,7 @@ func TestSnapshots(t *testing.T) {
 }
 
 // joinAs gives a device the key of another device.
-func joinAs(t *testing.T, from, to *Agent) {
+func joinAs(t *testing.T, from, to *harness.Agent) {
 	t.Helper()
 	if _, err := to.CLI("", "join", "--file", from.Dir+"/cluster.key"); err != nil {
 		t.Fatal(err)
@@ -73,10 +74,10 @@ func joinAs(t *testing.T, from, to *Agent) {
 }
 
 // expectKeys waits until the local state of every device has the last value of each key.
-func expectKeys(c *Cluster, rounds, keys int) {
+func expectKeys(c *harness.Cluster, rounds, keys int) {
 	c.T.Helper()
 	for _, a := range c.Agents {
-		lab.Eventually(c.T, a.Name()+" holds all keys", 60*time.Second*Slowness, func() error {
+		lab.Eventually(c.T, a.Name()+" holds all keys", 60*time.Second*harness.Slowness, func() error {
 			for i := rounds - keys; i < rounds; i++ {
 				got, err := a.Client.Get(c.T.Context(), fmt.Sprintf("key/%d", i%keys), client.GetOptions{Stale: true})
 				if err != nil {

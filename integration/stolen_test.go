@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -18,14 +19,14 @@ import (
 func TestStolenDevice(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 4)
-	c := NewCluster(t, net)
-	DetectRaces(c.Agents...)
+	c := harness.NewCluster(t, net)
+	harness.DetectRaces(c.Agents...)
 	c.Form()
 	one, two, thief := c.Agents[0], c.Agents[1], c.Agents[2]
-	here := []*Agent{one, two}
-	c.Load = StartLoad(t, here)
+	here := []*harness.Agent{one, two}
+	c.Load = harness.StartLoad(t, here)
 	var old, fresh api.Invitation
-	invite := func(a *Agent, into *api.Invitation) {
+	invite := func(a *harness.Agent, into *api.Invitation) {
 		t.Helper()
 		if err := json.Unmarshal([]byte(a.Must("invite", "--json")), into); err != nil || into.Key == "" {
 			t.Fatalf("invite printed %+v: %v", into, err)
@@ -40,7 +41,7 @@ func TestStolenDevice(t *testing.T) {
 	}
 	took := time.Since(began)
 	c.AwaitProgress(here)
-	lab.Eventually(t, "the stolen device has no leader and does not lead", 30*time.Second*Slowness, func() error {
+	lab.Eventually(t, "the stolen device has no leader and does not lead", 30*time.Second*harness.Slowness, func() error {
 		st, err := thief.Status()
 		if err == nil && st.Cluster.Leader != "" {
 			err = fmt.Errorf("its leader is %s", st.Cluster.Leader)
@@ -48,7 +49,7 @@ func TestStolenDevice(t *testing.T) {
 		return err
 	})
 	for _, a := range here {
-		lab.Eventually(t, a.Name()+" has two members and another invitation", 30*time.Second*Slowness, func() error {
+		lab.Eventually(t, a.Name()+" has two members and another invitation", 30*time.Second*harness.Slowness, func() error {
 			st, err := a.Status()
 			if err == nil && len(st.Members) != 2 {
 				err = fmt.Errorf("members are %+v", st.Members)
@@ -63,7 +64,7 @@ func TestStolenDevice(t *testing.T) {
 
 	thief.Proc.Kill()
 	thief.Start()
-	four := NewAgent(t, net, 4)
+	four := harness.NewAgent(t, net, 4)
 	four.Start()
 	if _, err := four.CLI(old.Key+"\n", "join"); err != nil {
 		t.Fatal(err)
@@ -94,19 +95,19 @@ func TestStolenDevice(t *testing.T) {
 func TestStolenDeviceWithoutMajority(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := NewCluster(t, net)
+	c := harness.NewCluster(t, net)
 	c.Form()
 	one, two := c.Agents[0], c.Agents[1]
-	here := []*Agent{one, two}
+	here := []*harness.Agent{one, two}
 	two.Proc.Kill()
 	if _, err := one.CLI("", "members", "remove", "--stolen", "device-3"); err == nil || !strings.Contains(err.Error(), "is shut out") {
 		t.Errorf("without a majority: %v", err)
 	}
 	two.Start()
-	c.Load = StartLoad(t, here)
+	c.Load = harness.StartLoad(t, here)
 	c.AwaitProgress(here)
 	for _, a := range here {
-		lab.Eventually(t, a.Name()+" has two members", 30*time.Second*Slowness, func() error {
+		lab.Eventually(t, a.Name()+" has two members", 30*time.Second*harness.Slowness, func() error {
 			st, err := a.Status()
 			if err == nil && len(st.Members) != 2 {
 				err = fmt.Errorf("members are %+v", st.Members)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -21,14 +22,14 @@ import (
 func TestCopiedDataDirectory(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 4)
-	c := &Cluster{T: t, Net: net, Agents: WithKey(t, net, 4, append(PeersOf(4), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)}
+	c := &harness.Cluster{T: t, Net: net, Agents: harness.WithKey(t, net, 4, append(harness.PeersOf(4), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)}
 	second := c.Agents[3]
 	c.Agents = c.Agents[:3]
 	for _, a := range c.Agents {
 		a.Start()
 	}
 	c.AwaitMembers()
-	c.Load = StartLoad(t, c.Agents)
+	c.Load = harness.StartLoad(t, c.Agents)
 	c.AwaitProgress(c.Agents)
 	original := c.Agents[1]
 	original.Proc.Kill()
@@ -53,8 +54,8 @@ func TestCopiedDataDirectory(t *testing.T) {
 				t.Fatalf("%v: %s", err, out)
 			}
 		}
-		second.Proc = net.Start(second.Number, lab.Command{Name: "the copy", Args: append(Program, "run"), Env: second.Env})
-		if err := second.Proc.Wait(30 * time.Second * Slowness); err == nil {
+		second.Proc = net.Start(second.Number, lab.Command{Name: "the copy", Args: append(harness.Program, "run"), Env: second.Env})
+		if err := second.Proc.Wait(30 * time.Second * harness.Slowness); err == nil {
 			t.Errorf("%s: the copy ended as if all were well", when)
 		}
 		if log := second.Proc.Log(); !strings.Contains(log, "a copy of its data directory") || !strings.Contains(log, "delete "+filepath.Join(second.Dir, "data")) {
@@ -63,7 +64,7 @@ func TestCopiedDataDirectory(t *testing.T) {
 	}
 	c.AwaitProgress(c.Agents)
 	told := 0
-	for _, a := range []*Agent{c.Agents[0], c.Agents[2]} {
+	for _, a := range []*harness.Agent{c.Agents[0], c.Agents[2]} {
 		st, err := a.Status()
 		if err != nil {
 			t.Fatal(err)
@@ -81,7 +82,7 @@ func TestCopiedDataDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	second.Start()
-	lab.Eventually(t, "it joins as a new device", 60*time.Second*Slowness, func() error {
+	lab.Eventually(t, "it joins as a new device", 60*time.Second*harness.Slowness, func() error {
 		st, err := second.Status()
 		if err == nil && (st.Node.State != "member" || len(st.Members) != 4) {
 			err = fmt.Errorf("%s, %d members", st.Node.State, len(st.Members))
@@ -96,9 +97,9 @@ func TestCopiedDataDirectory(t *testing.T) {
 // meet. Both report the problem and a next step that works.
 func TestTwoClustersOfOneName(t *testing.T) {
 	t.Parallel()
-	NeedMulticast(t)
+	harness.NeedMulticast(t)
 	net := lab.New(t, 3)
-	agents := WithKey(t, net, 3)
+	agents := harness.WithKey(t, net, 3)
 	ids := map[string]bool{}
 	for i, a := range agents[:2] {
 		net.Isolate(1, 2)
@@ -137,7 +138,7 @@ func TestTwoClustersOfOneName(t *testing.T) {
 	}
 	// A third device joins exactly one of them.
 	agents[2].Start()
-	lab.Eventually(t, "the third device belongs to one", 60*time.Second*Slowness, func() error {
+	lab.Eventually(t, "the third device belongs to one", 60*time.Second*harness.Slowness, func() error {
 		st, err := agents[2].Status()
 		if err == nil && st.Node.State != "member" {
 			err = errors.New(st.Node.State)
@@ -166,5 +167,5 @@ func TestTwoClustersOfOneName(t *testing.T) {
 		t.Fatal(err)
 	}
 	other.Start()
-	lab.Eventually(t, "one cluster is left", 60*time.Second*Slowness, func() error { return oneCluster(agents) })
+	lab.Eventually(t, "one cluster is left", 60*time.Second*harness.Slowness, func() error { return oneCluster(agents) })
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -33,7 +34,7 @@ type tally struct {
 }
 
 // startTally raises a counter on a device until the test ends.
-func startTally(t *testing.T, a *Agent) *tally {
+func startTally(t *testing.T, a *harness.Agent) *tally {
 	t.Helper()
 	ctx := t.Context()
 	for first := 0; first < tallyKeys; first += 100 {
@@ -41,12 +42,12 @@ func startTally(t *testing.T, a *Agent) *tally {
 		for i := range 100 {
 			txn.Then = append(txn.Then, api.Operation{Op: "put", Key: fmt.Sprintf("tally/%04d", first+i), Bytes: api.BytesOf([]byte("0"))})
 		}
-		lab.Eventually(t, "the keys are stored", time.Minute*Slowness, func() error {
+		lab.Eventually(t, "the keys are stored", time.Minute*harness.Slowness, func() error {
 			_, err := a.Client.Txn(ctx, txn)
 			return err
 		})
 	}
-	lab.Eventually(t, "the object exists", time.Minute*Slowness, func() error {
+	lab.Eventually(t, "the object exists", time.Minute*harness.Slowness, func() error {
 		_, err := a.Client.OpenObject(ctx, tallyObject, "tally", 1)
 		return err
 	})
@@ -76,7 +77,7 @@ func startTally(t *testing.T, a *Agent) *tally {
 func (n *tally) awaitMore(t *testing.T) {
 	t.Helper()
 	goal := n.value.Load() + 10
-	lab.Eventually(t, "the counter rises", time.Minute*Slowness, func() error {
+	lab.Eventually(t, "the counter rises", time.Minute*harness.Slowness, func() error {
 		if value := n.value.Load(); value < goal {
 			return fmt.Errorf("it is at %d of %d", value, goal)
 		}
@@ -155,7 +156,7 @@ func (n *tally) watchObject(ctx context.Context, c *client.Client) error {
 
 // startReaders begins each kind of read on a device, and repeats it until it gets an answer. The
 // returned function waits for all answers.
-func (n *tally) startReaders(t *testing.T, a *Agent) (wait func()) {
+func (n *tally) startReaders(t *testing.T, a *harness.Agent) (wait func()) {
 	var readers sync.WaitGroup
 	t.Cleanup(readers.Wait)
 	for name, read := range map[string]func(context.Context, *client.Client) error{
@@ -163,7 +164,7 @@ func (n *tally) startReaders(t *testing.T, a *Agent) (wait func()) {
 		"a long list": n.list, "the stream of an object": n.watchObject,
 	} {
 		readers.Go(func() {
-			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute*Slowness)
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute*harness.Slowness)
 			defer cancel()
 			// Much faster than lab.Eventually, to meet the first moment of the socket.
 			retry := time.NewTicker(time.Millisecond)
@@ -183,10 +184,10 @@ func (n *tally) startReaders(t *testing.T, a *Agent) (wait func()) {
 }
 
 // streamCluster returns three devices, a counter that rises on their leader, and a follower.
-func streamCluster(t *testing.T) (*Cluster, *tally, *Agent) {
+func streamCluster(t *testing.T) (*harness.Cluster, *tally, *harness.Agent) {
 	t.Helper()
 	net := lab.New(t, 3)
-	c := NewCluster(t, net, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521")
+	c := harness.NewCluster(t, net, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521")
 	c.Form()
 	leader := c.AwaitLeader(c.Agents)
 	n := startTally(t, leader)
@@ -215,7 +216,7 @@ func TestStreamsAfterAStart(t *testing.T) {
 func TestWatchOnAnIsolatedDevice(t *testing.T) {
 	t.Parallel()
 	c, n, follower := streamCluster(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute*Slowness)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute*harness.Slowness)
 	defer cancel()
 	var isolated, healed bool
 	var acked, seen uint64
@@ -245,7 +246,7 @@ func TestWatchOnAnIsolatedDevice(t *testing.T) {
 
 func TestTheLimitOfStreamsIsAFinding(t *testing.T) {
 	t.Parallel()
-	a := NewAgent(t, lab.New(t, 1), 1)
+	a := harness.NewAgent(t, lab.New(t, 1), 1)
 	a.Start()
 	a.Must("init")
 	for range 1024 {

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -11,12 +12,12 @@ import (
 // acknowledged command through all faults in survive.
 func TestThreeDevices(t *testing.T) {
 	t.Parallel()
-	if Emulated() {
+	if harness.Emulated() {
 		t.Skip("NOT TESTED: multicast does not work under user-mode emulation; TestThreeDevicesConfigured is for that")
 	}
 	net := lab.New(t, 3)
-	c := NewCluster(t, net)
-	DetectRaces(c.Agents...)
+	c := harness.NewCluster(t, net)
+	harness.DetectRaces(c.Agents...)
 	survive(c)
 }
 
@@ -25,20 +26,20 @@ func TestThreeDevices(t *testing.T) {
 func TestThreeDevicesConfigured(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := &Cluster{T: t, Net: net}
+	c := &harness.Cluster{T: t, Net: net}
 	for i := range 3 {
 		settings := []string{"EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521"}
-		if Emulated() {
+		if harness.Emulated() {
 			settings = append(settings, "EDGERAFT_TIMING_HEARTBEAT=1s", "EDGERAFT_TIMING_ELECTION=4s")
 		}
-		c.Agents = append(c.Agents, NewAgent(t, net, i+1, settings...))
+		c.Agents = append(c.Agents, harness.NewAgent(t, net, i+1, settings...))
 	}
 	survive(c)
 }
 
 // survive runs a cluster through several faults: three ways to lose its leader, packet loss, and a
 // power cut. What objects and watches show meanwhile must be linearizable.
-func survive(c *Cluster) {
+func survive(c *harness.Cluster) {
 	c.Form()
 	for _, a := range c.Agents {
 		if _, err := a.Propose("by hand on " + a.Name()); err != nil {
@@ -47,7 +48,7 @@ func survive(c *Cluster) {
 		a.Must("put", "key/"+a.Name(), "value of "+a.Name())
 	}
 	checkKeys(c)
-	c.Load = StartLoad(c.T, c.Agents)
+	c.Load = harness.StartLoad(c.T, c.Agents)
 	clients := startClients(c.T, c.Agents)
 	c.AwaitProgress(c.Agents)
 	c.Check("at first")
@@ -105,12 +106,12 @@ func survive(c *Cluster) {
 	c.Check("at the end")
 	checkKeys(c)
 	for _, a := range c.Agents {
-		a.Proc.Terminate(10 * time.Second * Slowness)
+		a.Proc.Terminate(10 * time.Second * harness.Slowness)
 	}
 }
 
 // checkKeys reads the keys of all devices on every device.
-func checkKeys(c *Cluster) {
+func checkKeys(c *harness.Cluster) {
 	c.T.Helper()
 	for _, reader := range c.Agents {
 		for _, writer := range c.Agents {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -18,7 +19,7 @@ import (
 func TestTTLs(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := NewCluster(t, net)
+	c := harness.NewCluster(t, net)
 	c.Form()
 	leader := c.AwaitLeader(c.Agents)
 	c.Others(leader)[0].Must("put", "stays", "yes")
@@ -29,10 +30,10 @@ func TestTTLs(t *testing.T) {
 			t.Errorf("list printed %q", list)
 		}
 	})
-	expires(c, "over kill -9 of the leader", c.Others(leader), 4*time.Second*Slowness, func() { leader.Proc.Kill() })
+	expires(c, "over kill -9 of the leader", c.Others(leader), 4*time.Second*harness.Slowness, func() { leader.Proc.Kill() })
 	leader.Start()
 	c.AwaitLeader(c.Agents)
-	expires(c, "over kill -9 of all", c.Agents, 3*time.Second*Slowness, func() {
+	expires(c, "over kill -9 of all", c.Agents, 3*time.Second*harness.Slowness, func() {
 		for _, a := range c.Agents {
 			a.Proc.Kill()
 		}
@@ -66,7 +67,7 @@ func TestTTLs(t *testing.T) {
 
 // expires puts a key with a TTL, calls do, and waits until the key has expired on the given
 // devices.
-func expires(c *Cluster, when string, on []*Agent, ttl time.Duration, do func()) {
+func expires(c *harness.Cluster, when string, on []*harness.Agent, ttl time.Duration, do func()) {
 	c.T.Helper()
 	c.Checks++
 	key := fmt.Sprint("fleeting/", c.Checks)
@@ -111,7 +112,7 @@ func expires(c *Cluster, when string, on []*Agent, ttl time.Duration, do func())
 func TestKeysOutliveAnOutage(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := NewCluster(t, net)
+	c := harness.NewCluster(t, net)
 	c.Form()
 	a := c.AwaitLeader(c.Agents)
 	const ttl = 10 * time.Second

@@ -11,13 +11,14 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 func TestTypedForms(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	a.Expect(2, "the name is missing", "once", "--", "nice", "echo", "job")
 	a.Expect(2, "--timeout could be meant", "lock", "x", "echo", "--timeout", "5", "hi")
 	a.Expect(0, "--timeout 5 hi", "lock", "x", "--ttl", "1 min", "--", "echo", "--timeout", "5", "hi")
@@ -48,7 +49,7 @@ func TestTypedForms(t *testing.T) {
 	a.Expect(0, "is whole", "restore", "--check", target)
 
 	a.Run("sync", folder+"/")
-	lab.Eventually(t, "the copy is found under the typed path", time.Minute*Slowness, func() error {
+	lab.Eventually(t, "the copy is found under the typed path", time.Minute*harness.Slowness, func() error {
 		_, err := a.CLI("", "files", "remove", folder+"/")
 		return err
 	})
@@ -56,19 +57,19 @@ func TestTypedForms(t *testing.T) {
 
 func TestJobs(t *testing.T) {
 	t.Parallel()
-	a := LoneAgent(t)
+	a := harness.LoneAgent(t)
 	script := filepath.Join(a.Dir, "script")
 	for job, flag := range map[string]string{"plain": "--retry=false", "retried": "--retry"} {
-		WriteProgram(t, script, "\x7fELF\x00")
+		harness.WriteProgram(t, script, "\x7fELF\x00")
 		a.Expect(1, script, "once", flag, job, "--", script)
 		a.AwaitFinding("job_failed", job)
-		WriteProgram(t, script, "echo ran\n")
+		harness.WriteProgram(t, script, "echo ran\n")
 		a.Expect(0, "ran", "once", flag, job, "--", script)
 		if screen, _ := a.CLI("", "status"); strings.Contains(screen, "could not start") {
 			t.Errorf("the finding outlasts a run: %s", screen)
 		}
 		a.Expect(0, "", "once", flag, "--every", "1h", job, "--", "false")
-		lab.Eventually(t, "a shorter interval counts", time.Minute*Slowness, func() error {
+		lab.Eventually(t, "a shorter interval counts", time.Minute*harness.Slowness, func() error {
 			if out, err := a.CLI("", "once", flag, "--every", "1s", job, "--", script); err != nil || out != "ran\n" {
 				return fmt.Errorf("%q, %v", out, err)
 			}
@@ -79,7 +80,7 @@ func TestJobs(t *testing.T) {
 
 func TestEqualNames(t *testing.T) {
 	t.Parallel()
-	c := QuietCluster(t, "EDGERAFT_NAME=raspberrypi")
+	c := harness.QuietCluster(t, "EDGERAFT_NAME=raspberrypi")
 	a := c.Agents[0]
 	status, err := a.Status()
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -20,7 +21,7 @@ func TestAlarmsOutlastAnUpgrade(t *testing.T) {
 		}
 	}
 	record("queue|crash")
-	c := ReleasedCluster(t, lab.FifthRelease, "EDGERAFT_ON_ALARM="+script)
+	c := harness.ReleasedCluster(t, lab.FifthRelease, "EDGERAFT_ON_ALARM="+script)
 	one := c.Agents[0]
 	failJob := func(queue string) {
 		one.AwaitCLI("queue", "put", "--attempts", "1", queue, "x")
@@ -28,10 +29,10 @@ func TestAlarmsOutlastAnUpgrade(t *testing.T) {
 	}
 	failJob("101")
 	want := "problem edgeraft queue list 101 failed\n"
-	AwaitText(t, told, want)
+	harness.AwaitText(t, told, want)
 	// Meanwhile the followers, too, note the first alarm.
 	one.Run("lock", "--restart", "crash", "--", "false")
-	AwaitText(t, told, want+"problem edgeraft service status crash\n")
+	harness.AwaitText(t, told, want+"problem edgeraft service status crash\n")
 	record("queue") // a follower may stop before it has noted the second one
 
 	for _, a := range c.Agents {
@@ -39,5 +40,5 @@ func TestAlarmsOutlastAnUpgrade(t *testing.T) {
 		a.AwaitFinding("service_failing", "exit code 1")
 	}
 	failJob("102")
-	AwaitText(t, told, want+"problem edgeraft service status crash\nproblem edgeraft queue list 102 failed\n")
+	harness.AwaitText(t, told, want+"problem edgeraft service status crash\nproblem edgeraft queue list 102 failed\n")
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 )
@@ -25,20 +26,20 @@ func TestUpgradeOfData(t *testing.T) {
 }
 
 func upgradeOfData(t *testing.T, revision string) {
-	c := &Folders{Cluster: ReleasedCluster(t, revision), Dirs: map[*Agent]string{}, Proc: map[*Agent]*lab.Process{}}
+	c := &harness.Folders{Cluster: harness.ReleasedCluster(t, revision), Dirs: map[*harness.Agent]string{}, Proc: map[*harness.Agent]*lab.Process{}}
 	one := c.Agents[0]
 	two := c.Agents[1]
-	run := func(a *Agent) {
+	run := func(a *harness.Agent) {
 		args := a.CommandLine("lock", "--restart", "--data", c.Dirs[a], "notes", "--", "sleep", "1000")
 		c.Proc[a] = c.Net.Start(a.Number, lab.Command{Name: "the notes of " + a.Name(), Env: a.Env, Args: args})
 	}
-	write := func(a *Agent, name, text string) {
+	write := func(a *harness.Agent, name, text string) {
 		if err := os.WriteFile(c.Dirs[a]+"/"+name, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
 	var token uint64
-	moveTo := func(a *Agent, want string) {
+	moveTo := func(a *harness.Agent, want string) {
 		t.Helper()
 		a.AwaitCLI("locks", "move", "notes", a.Name())
 		_, token = awaitHolder(c, "notes", token, one, two)
@@ -46,7 +47,7 @@ func upgradeOfData(t *testing.T, revision string) {
 			t.Fatalf("the program runs on %v, want %q", got, want)
 		}
 	}
-	upgrade := func(a *Agent) {
+	upgrade := func(a *harness.Agent) {
 		c.Proc[a].Kill()
 		a.Upgrade()
 		run(a)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 )
@@ -26,11 +27,11 @@ func TestUpgradeCorrectsTheStandbyOfAMissedWrite(t *testing.T) {
 	c.stop(c.standby)
 	c.stop(c.holder)
 	c.write("sound")
-	for _, a := range []*Agent{c.holder, c.standby} {
+	for _, a := range []*harness.Agent{c.holder, c.standby} {
 		a.Upgrade()
 	}
 	c.wrap(c.holder)
-	lab.Eventually(t, "the last holder answers", time.Minute*Slowness, func() error {
+	lab.Eventually(t, "the last holder answers", time.Minute*harness.Slowness, func() error {
 		status, err := c.holder.Status()
 		if err != nil {
 			return err
@@ -63,7 +64,7 @@ func TestUpgradeKeepsAMissedWriteAfterAMove(t *testing.T) {
 	c.holder.Upgrade()
 	c.wrap(c.holder)
 	var kept replica.Saved
-	lab.Eventually(t, "the old holder keeps its file, and says so", time.Minute*Slowness, func() error {
+	lab.Eventually(t, "the old holder keeps its file, and says so", time.Minute*harness.Slowness, func() error {
 		saved := savedStates(c.holder, "notes")
 		i := slices.IndexFunc(saved, func(s replica.Saved) bool { return s.Kept })
 		if i < 0 || !strings.Contains(c.Proc[c.holder].Log(), "is kept until you drop it") {
@@ -82,7 +83,7 @@ func TestUpgradeKeepsAMissedWriteAfterAMove(t *testing.T) {
 	}
 	awaitHolder(c.Folders, "notes", 0, c.holder, c.standby)
 	c.holder.Must("data", "restore", "notes", "--id", fmt.Sprint(kept.ID), "--yes")
-	lab.Eventually(t, "the restore ends the warning", time.Minute*Slowness, func() error {
+	lab.Eventually(t, "the restore ends the warning", time.Minute*harness.Slowness, func() error {
 		status, err := c.holder.Status()
 		if text := fmt.Sprint(status.Findings); strings.Contains(text, "missed a write") {
 			return errors.New(text)

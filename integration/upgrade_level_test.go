@@ -8,14 +8,15 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 // jointCluster is founded by three devices together. The last one has this program, or the one under test for "".
-func jointCluster(t *testing.T, last string) *Cluster {
+func jointCluster(t *testing.T, last string) *harness.Cluster {
 	net := lab.New(t, 3)
-	settings := append(PeersOf(3), "EDGERAFT_BOOTSTRAP_EXPECT=3", "EDGERAFT_TIMING_HEARTBEAT=200ms", "EDGERAFT_TIMING_ELECTION=1s")
-	c := &Cluster{T: t, Net: net, Agents: WithKey(t, net, 3, settings...)}
+	settings := append(harness.PeersOf(3), "EDGERAFT_BOOTSTRAP_EXPECT=3", "EDGERAFT_TIMING_HEARTBEAT=200ms", "EDGERAFT_TIMING_ELECTION=1s")
+	c := &harness.Cluster{T: t, Net: net, Agents: harness.WithKey(t, net, 3, settings...)}
 	c.Agents[2].Release = last
 	for _, a := range c.Agents {
 		a.Start()
@@ -25,9 +26,9 @@ func jointCluster(t *testing.T, last string) *Cluster {
 }
 
 // awaitSettledFounding waits until the device no longer tries to raise the level of its new cluster.
-func awaitSettledFounding(a *Agent) {
+func awaitSettledFounding(a *harness.Agent) {
 	a.T.Helper()
-	lab.Eventually(a.T, "the founding is settled", time.Minute*Slowness, func() error {
+	lab.Eventually(a.T, "the founding is settled", time.Minute*harness.Slowness, func() error {
 		if _, err := os.Stat(filepath.Join(a.Path("data"), "founder")); err == nil {
 			return fs.ErrExist
 		}
@@ -36,7 +37,7 @@ func awaitSettledFounding(a *Agent) {
 }
 
 // restartWith has a device go on with an earlier release.
-func restartWith(a *Agent, release string) {
+func restartWith(a *harness.Agent, release string) {
 	a.Proc.Terminate(time.Minute)
 	a.Release = lab.ReleaseBinary(a.T, release)
 	a.Start()
@@ -44,9 +45,9 @@ func restartWith(a *Agent, release string) {
 
 func TestNewClusterHasAllRulesWhileADeviceIsOff(t *testing.T) {
 	t.Parallel()
-	for name, form := range map[string]func(*testing.T) *Cluster{
-		"init":  func(t *testing.T) *Cluster { return ReleasedCluster(t, "") },
-		"joint": func(t *testing.T) *Cluster { return jointCluster(t, "") },
+	for name, form := range map[string]func(*testing.T) *harness.Cluster{
+		"init":  func(t *testing.T) *harness.Cluster { return harness.ReleasedCluster(t, "") },
+		"joint": func(t *testing.T) *harness.Cluster { return jointCluster(t, "") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -65,7 +66,7 @@ func TestNewClusterHasAllRulesWhileADeviceIsOff(t *testing.T) {
 
 func TestLevelOfBatchesWaitsUntilNoMemberCanBeRelease6(t *testing.T) {
 	t.Parallel()
-	source := LoneAgent(t)
+	source := harness.LoneAgent(t)
 	source.Must("put", "door", "shut")
 	file := source.Path("backup")
 	source.MustDecide(t, "backup", file)
@@ -79,11 +80,11 @@ func TestLevelOfBatchesWaitsUntilNoMemberCanBeRelease6(t *testing.T) {
 	awaitSettledFounding(two)
 	one.AwaitCLI("queue", "put", "--idempotency-key", "first", "--within", "1h", testQueue, "bed 1")
 	one.AwaitFinding("older_rules", "Upgrade "+old.Name())
-	one.Fails(restore, ExitNo, api.CodeUpgradeNeeded, old.Name())
+	one.Fails(restore, harness.ExitNo, api.CodeUpgradeNeeded, old.Name())
 	one.Must("queue", "put", "--within", "1ms", testQueue, "too late")
 	sendsLines(two, numbers(1, 3), "queue", "put", "--outbox", testQueue)
 	awaitQueue(one, api.Queue{Waiting: 4, Failed: 1})
-	one.Fails([]string{"queue", "retry", testQueue}, ExitNo, api.CodeUpgradeNeeded, "by their IDs")
+	one.Fails([]string{"queue", "retry", testQueue}, harness.ExitNo, api.CodeUpgradeNeeded, "by their IDs")
 	restartWith(two, lab.SixthRelease)
 	awaitQueue(two, api.Queue{Waiting: 4, Failed: 1})
 

@@ -5,17 +5,18 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 func TestQueueWaitsForUpgrade(t *testing.T) {
 	t.Parallel()
-	source := LoneAgent(t)
+	source := harness.LoneAgent(t)
 	putFragile(source, "bed 1")
 	backup := source.Path("backup")
 	source.MustDecide(t, "backup", backup)
 
-	c := ReleasedCluster(t, lab.FourthRelease)
+	c := harness.ReleasedCluster(t, lab.FourthRelease)
 	one, old := c.Agents[0], c.Agents[2]
 	for _, a := range c.Others(old) {
 		a.Upgrade()
@@ -23,7 +24,7 @@ func TestQueueWaitsForUpgrade(t *testing.T) {
 	}
 	present := one.Run("present", "alive/attic", "yes")
 	awaitOutput(t, present, "waiting")
-	for _, leader := range []*Agent{old, one} {
+	for _, leader := range []*harness.Agent{old, one} {
 		one.AwaitCLI("members", "transfer", leader.Name())
 		c.AwaitLeader(c.Agents)
 		one.Fails([]string{"queue", "put", testQueue, "refused"}, 1, api.CodeUpgradeNeeded, old.Name())
@@ -45,7 +46,7 @@ func TestQueueWaitsForUpgrade(t *testing.T) {
 
 func TestQueueOfRelease5GoesOnThroughTheUpgrade(t *testing.T) {
 	t.Parallel()
-	c := ReleasedCluster(t, lab.FifthRelease)
+	c := harness.ReleasedCluster(t, lab.FifthRelease)
 	one, old := c.Agents[0], c.Agents[2]
 	old.AwaitCLI("queue", "put", "--idempotency-key", "first", testQueue, "bed 1")
 	for _, a := range c.Others(old) {
@@ -70,7 +71,7 @@ func TestQueueOfRelease5GoesOnThroughTheUpgrade(t *testing.T) {
 
 func TestWorkersAndPresenceAtAnAgentOfRelease5(t *testing.T) {
 	t.Parallel()
-	old := NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_DISCOVERY=off")
+	old := harness.NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_DISCOVERY=off")
 	old.Release = lab.ReleaseBinary(t, lab.FifthRelease)
 	old.Start()
 	old.Must("init")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/integration/runs"
 )
@@ -28,8 +29,8 @@ func TestRollingUpgrade(t *testing.T) {
 }
 
 func rollingUpgrade(t *testing.T, revision string) {
-	c := &Locked{
-		Cluster: ReleasedCluster(t, revision), Wrappers: map[*Agent]*lab.Process{}, File: filepath.Join(t.TempDir(), "runs"),
+	c := &harness.Locked{
+		Cluster: harness.ReleasedCluster(t, revision), Wrappers: map[*harness.Agent]*lab.Process{}, File: filepath.Join(t.TempDir(), "runs"),
 		TTL: 15 * time.Second, // an agent must restart within it, also on a busy machine
 	}
 	if err := runs.Create(c.File); err != nil {
@@ -40,11 +41,11 @@ func rollingUpgrade(t *testing.T, revision string) {
 	}
 	owner, worker := c.Owner(0)
 	standby := c.Others(owner)
-	c.Load = StartLoad(t, c.Agents)
+	c.Load = harness.StartLoad(t, c.Agents)
 	c.AwaitProgress(c.Agents)
-	for _, a := range []*Agent{standby[0], owner, standby[1]} {
+	for _, a := range []*harness.Agent{standby[0], owner, standby[1]} {
 		a.Upgrade()
-		for _, leader := range []*Agent{standby[1], a} {
+		for _, leader := range []*harness.Agent{standby[1], a} {
 			a.AwaitCLI("members", "transfer", leader.Name())
 			c.AwaitProgress(c.Agents)
 		}
@@ -74,9 +75,9 @@ func rollingUpgrade(t *testing.T, revision string) {
 // A cluster of release 0.1 migrates on the device that missed the last writes, and keeps its whole history.
 func TestMigrationOfFirstRelease(t *testing.T) {
 	t.Parallel()
-	c := ReleasedCluster(t, lab.FirstRelease, "EDGERAFT_FLASH_COMMIT_WINDOW=0s")
+	c := harness.ReleasedCluster(t, lab.FirstRelease, "EDGERAFT_FLASH_COMMIT_WINDOW=0s")
 	behind, ahead := c.Agents[2], c.Agents[:2]
-	c.Load = StartLoad(t, c.Agents)
+	c.Load = harness.StartLoad(t, c.Agents)
 	c.AwaitProgress(c.Agents)
 	behind.Proc.Kill()
 	c.AwaitProgress(ahead)
@@ -91,7 +92,7 @@ func TestMigrationOfFirstRelease(t *testing.T) {
 		a.AwaitFinding("migration_pending")
 		a.AwaitLog("obsolete")
 	}
-	behind.Fails([]string{"migrate"}, ExitNo, "majority")
+	behind.Fails([]string{"migrate"}, harness.ExitNo, "majority")
 	behind.Must("migrate", filepath.Join(ahead[0].Dir, "data", "log.db.623af0f"))
 	c.AwaitMembers()
 	c.Check("after the migration")
@@ -108,10 +109,10 @@ func TestFlagsOfReleases(t *testing.T) {
 	t.Parallel()
 	commandLine := regexp.MustCompile(`(?m)^  ([a-z]+(?: [a-z]+)?)  `)
 	flagLine := regexp.MustCompile(`(?m)^  (--[a-z-]+)`)
-	now := NewAgent(t, nil, 1)
+	now := harness.NewAgent(t, nil, 1)
 	tried := map[string]bool{} // most flags are in several releases
 	for _, revision := range []string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease, lab.FourthRelease, lab.FifthRelease, lab.SixthRelease} {
-		then := NewAgent(t, nil, 2)
+		then := harness.NewAgent(t, nil, 2)
 		then.Release = lab.ReleaseBinary(t, revision)
 		allCommands := []string{"help"}
 		if !slices.Contains([]string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease}, revision) {
@@ -143,13 +144,13 @@ func TestFlagsOfReleases(t *testing.T) {
 // Draining is the smallest command that the previous release cannot apply.
 func TestNewCommandsWaitForAllMembers(t *testing.T) {
 	t.Parallel()
-	c := ReleasedCluster(t, lab.PreviousRelease)
+	c := harness.ReleasedCluster(t, lab.PreviousRelease)
 	one, two, old := c.Agents[0], c.Agents[1], c.Agents[2]
 	one.Upgrade()
 	two.Upgrade()
-	for _, leader := range []*Agent{old, two} {
+	for _, leader := range []*harness.Agent{old, two} {
 		one.AwaitCLI("members", "transfer", leader.Name())
-		one.Fails([]string{"drain", one.Name()}, ExitNo, "upgrade edgeraft on "+old.Name())
+		one.Fails([]string{"drain", one.Name()}, harness.ExitNo, "upgrade edgeraft on "+old.Name())
 	}
 	released := old.Release
 	old.Upgrade()
@@ -168,20 +169,20 @@ func TestNewCommandsWaitForAllMembers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	two.Fails([]string{"members", "add", status.Node.ID, "--name", "late"}, ExitNo, "upgrade the device")
+	two.Fails([]string{"members", "add", status.Node.ID, "--name", "late"}, harness.ExitNo, "upgrade the device")
 }
 
 // The earlier release cannot read an acquire with a short lease. It would take the lock for free, and run a second copy.
 func TestNoDowngradeAfterFast(t *testing.T) {
 	t.Parallel()
-	c := UpgradedCluster(t)
+	c := harness.UpgradedCluster(t)
 	one, back := c.Agents[0], c.Agents[2]
 	if err := one.Client.DefineService(t.Context(), api.ServiceSpec{Name: "web", Units: []string{"web.service"}, Fast: true}); err != nil {
 		t.Fatal(err)
 	}
 	one.AwaitCLI("put", "after", "the level")
 	back.AwaitCLI("get", "after")
-	back.Proc.Terminate(30 * time.Second * Slowness)
+	back.Proc.Terminate(30 * time.Second * harness.Slowness)
 
 	c.ExpectNoDowngrade(t, back, lab.ThirdRelease, "another version of edgeraft")
 	back.Upgrade()
@@ -197,7 +198,7 @@ func TestLastReleaseReadsThePackagedConfiguration(t *testing.T) {
 	}
 	for _, revision := range []string{lab.ThirdRelease, lab.SixthRelease} {
 		t.Run(revision, func(t *testing.T) {
-			a := NewAgent(t, lab.New(t, 1), 1)
+			a := harness.NewAgent(t, lab.New(t, 1), 1)
 			a.Release = lab.ReleaseBinary(t, revision)
 			if err := os.WriteFile(a.Path("edgeraft.toml"), packaged, 0o600); err != nil {
 				t.Fatal(err)

@@ -11,13 +11,14 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 // A voter restarts under an overlay in memory, as raspi-config sets it up.
 func TestOverlayInMemoryCostsTheVote(t *testing.T) {
 	t.Parallel()
-	c := NewFolders(t, 2)
+	c := harness.NewFolders(t, 2)
 	a := c.Agents[1]
 	a.Proc.Kill()
 	mount := func(kind, dir, options string) {
@@ -38,7 +39,7 @@ func TestOverlayInMemoryCostsTheVote(t *testing.T) {
 	a.Env = append(a.Env, "EDGERAFT_VOLATILE_STORAGE=demote")
 	a.Start()
 	c.AwaitFindingOnAll("storage_volatile", a.Name())
-	lab.Eventually(t, "the device has no vote", 60*time.Second*Slowness, func() error {
+	lab.Eventually(t, "the device has no vote", 60*time.Second*harness.Slowness, func() error {
 		st, err := a.Status()
 		for _, m := range st.Members {
 			if m.Self == (m.Role == "voter") {
@@ -51,20 +52,20 @@ func TestOverlayInMemoryCostsTheVote(t *testing.T) {
 
 // bootWithOverlay stops an agent, and gives it the data directory of a boot with Bullseye's overlay, whose upper
 // layer is missing from the mount table.
-func bootWithOverlay(a *Agent) {
+func bootWithOverlay(a *harness.Agent) {
 	a.Proc.Kill()
 	data := filepath.Join(a.Dir, "data")
 	unmount := func() { _ = syscall.Unmount(data, syscall.MNT_DETACH) }
 	unmount()
 	a.T.Cleanup(unmount)
-	ShellIn(a.T, a.T.TempDir(), `mkdir m; mount -t tmpfs x m; mkdir m/upper m/work
+	harness.ShellIn(a.T, a.T.TempDir(), `mkdir m; mount -t tmpfs x m; mkdir m/upper m/work
 		mount -t overlay -o "lowerdir=`+data+`,upperdir=$PWD/m/upper,workdir=$PWD/m/work" overlay `+data+`; umount -l m`)
 	a.Env = append(a.Env, "EDGERAFT_VOLATILE_STORAGE=demote")
 }
 
 func TestNoWriteIsAcknowledgedFromMemory(t *testing.T) {
 	t.Parallel()
-	cluster := NewFolders(t, 3)
+	cluster := harness.NewFolders(t, 3)
 	a, b, c := cluster.Agents[0], cluster.Agents[1], cluster.Agents[2]
 	a.Must("put", "k", "old")
 	b.Proc.Kill()
@@ -78,13 +79,13 @@ func TestNoWriteIsAcknowledgedFromMemory(t *testing.T) {
 	b.Start()
 	for _, value := range []string{"first", "second", "third"} {
 		a.AwaitCLI("put", "k", value)
-		lab.Eventually(t, "the device is a learner with the "+value+" value", time.Minute*Slowness, func() error {
+		lab.Eventually(t, "the device is a learner with the "+value+" value", time.Minute*harness.Slowness, func() error {
 			st, err := c.Status()
 			if err != nil || slices.ContainsFunc(st.Members, func(m api.Member) bool { return m.Self == (m.Role == "voter") }) {
 				return fmt.Errorf("%+v: %w", st.Members, err)
 			}
 			got, _ := c.CLI("", "get", "--stale", "k")
-			return Lacking(got, value)
+			return harness.Lacking(got, value)
 		})
 		bootWithOverlay(c)
 		c.Start()
@@ -94,7 +95,7 @@ func TestNoWriteIsAcknowledgedFromMemory(t *testing.T) {
 		t.Errorf("it is taken for a clone: %+v: %v", st.Findings, err)
 	}
 	var st api.Status
-	lab.Eventually(t, "the agent answers, which starts again after such a boot", time.Minute*Slowness, func() (err error) {
+	lab.Eventually(t, "the agent answers, which starts again after such a boot", time.Minute*harness.Slowness, func() (err error) {
 		st, err = c.Status()
 		return err
 	})

@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/seal"
 )
@@ -14,9 +15,9 @@ func TestALearnerTakesADeadVotersPlace(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 4)
 	key := seal.NewKey()
-	c := &Cluster{T: t, Net: net}
+	c := &harness.Cluster{T: t, Net: net}
 	for i := range 4 {
-		a := NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521,10.77.0.4:7521",
+		a := harness.NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521,10.77.0.4:7521",
 			"EDGERAFT_BOOTSTRAP_EXPECT=3", "EDGERAFT_TIMING_HEARTBEAT=100ms", "EDGERAFT_TIMING_ELECTION=500ms", "EDGERAFT_DEAD_AFTER=2s")
 		if err := seal.WriteKeyFile(filepath.Join(a.Dir, "cluster.key"), key, false); err != nil {
 			t.Fatal(err)
@@ -25,11 +26,11 @@ func TestALearnerTakesADeadVotersPlace(t *testing.T) {
 		a.Start()
 	}
 	awaitRoles(c, c.Agents, 3, "", "at first")
-	c.Load = StartLoad(t, c.Agents)
+	c.Load = harness.StartLoad(t, c.Agents)
 	defer c.Load.End()
 	for round := range 2 {
 		roles := rolesOf(c, c.Agents[0])
-		var learner, victim *Agent
+		var learner, victim *harness.Agent
 		leader := c.AwaitLeader(c.Agents)
 		for _, a := range c.Agents {
 			switch {

@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 func TestCommandsOutlastKeysAndSnapshots(t *testing.T) {
 	t.Parallel()
-	c := UpgradedCluster(t, smallLog, "EDGERAFT_LIMITS_WATCH_HISTORY_BYTES=131072")
+	c := harness.UpgradedCluster(t, smallLog, "EDGERAFT_LIMITS_WATCH_HISTORY_BYTES=131072")
 	leader := c.AwaitLeader(c.Agents)
 	off := c.Others(leader)[0]
 	first, err := leader.Propose("first")
@@ -21,7 +22,7 @@ func TestCommandsOutlastKeysAndSnapshots(t *testing.T) {
 	}
 	from := fmt.Sprint(first.Index)
 	expectCommands(leader, from, "first")
-	lab.Eventually(t, "the first watch makes snapshots keep commands", 2*time.Minute*Slowness, func() error {
+	lab.Eventually(t, "the first watch makes snapshots keep commands", 2*time.Minute*harness.Slowness, func() error {
 		if applied := leader.MustStatus().Node.Applied; applied == first.Index {
 			return fmt.Errorf("no entry after %d", applied)
 		}
@@ -33,7 +34,7 @@ func TestCommandsOutlastKeysAndSnapshots(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 100 { // three times the limit of the log
-		lab.Eventually(t, "a put", time.Minute*Slowness, func() error {
+		lab.Eventually(t, "a put", time.Minute*harness.Slowness, func() error {
 			_, err := leader.Client.Put(t.Context(), "key", make([]byte, 32<<10), client.PutOptions{})
 			return err
 		})
@@ -57,18 +58,18 @@ func TestCommandsOutlastKeysAndSnapshots(t *testing.T) {
 }
 
 // expectCommands checks all that a watch of commands shows from an index.
-func expectCommands(a *Agent, from string, want ...string) {
+func expectCommands(a *harness.Agent, from string, want ...string) {
 	a.T.Helper()
-	var out Collector
+	var out harness.Collector
 	watch := lab.Start(a.T, lab.Command{
 		Name: "watch on " + a.Name(), Args: a.CommandLine("watch", "--commands", "--json", "--from", from), Env: a.Env, Stdout: &out,
 	})
 	defer watch.Kill()
-	lab.Eventually(a.T, "the watch shows the last command", time.Minute*Slowness, func() error {
+	lab.Eventually(a.T, "the watch shows the last command", time.Minute*harness.Slowness, func() error {
 		if !watch.Running() {
 			a.T.Fatalf("the watch on %s ended: %s", a, watch.Log())
 		}
-		return Lacking(strings.Join(out.Lines(), ""), want[len(want)-1])
+		return harness.Lacking(strings.Join(out.Lines(), ""), want[len(want)-1])
 	})
 	for i, line := range out.Lines() {
 		if i >= len(want) || !strings.Contains(line, want[i]) {

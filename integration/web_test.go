@@ -11,6 +11,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/browser"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/integration/runs"
 )
@@ -21,14 +22,14 @@ func TestWebPage(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "curl", "curl")
 	net := lab.New(t, 3)
-	c := &Locked{Cluster: &Cluster{T: t, Net: net}, Wrappers: map[*Agent]*lab.Process{}, File: filepath.Join(t.TempDir(), "runs")}
+	c := &harness.Locked{Cluster: &harness.Cluster{T: t, Net: net}, Wrappers: map[*harness.Agent]*lab.Process{}, File: filepath.Join(t.TempDir(), "runs")}
 	if err := runs.Create(c.File); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 3 {
-		c.Agents = append(c.Agents, NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521", "EDGERAFT_TIMING_ELECTION=1s"))
+		c.Agents = append(c.Agents, harness.NewAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521", "EDGERAFT_TIMING_ELECTION=1s"))
 	}
-	DetectRaces(c.Agents...)
+	harness.DetectRaces(c.Agents...)
 	c.Form()
 	for _, a := range c.Agents {
 		c.StartWrapper(a)
@@ -42,12 +43,14 @@ func TestWebPage(t *testing.T) {
 	if err := json.Unmarshal([]byte(c.Agents[0].Must("web", "--json")), &page); err != nil || len(page.Links) != 2 || page.Alone != "" {
 		t.Fatalf("%+v, %v", page, err)
 	}
-	link := func(a *Agent) string { return strings.Replace(page.Links[0], net.Addr(1), net.Addr(a.Number), 1) }
+	link := func(a *harness.Agent) string {
+		return strings.Replace(page.Links[0], net.Addr(1), net.Addr(a.Number), 1)
+	}
 	owner, first := c.Owner(0)
 	viewer := c.Others(owner)[0]
 	for { // on a busy machine the lock may move while the page loads
 		p.Visit(link(viewer))
-		p.Await(60*time.Second*Slowness, "1 service runs on 3 devices.")
+		p.Await(60*time.Second*harness.Slowness, "1 service runs on 3 devices.")
 		before := owner
 		if owner, first = c.Owner(0); owner == before {
 			break
@@ -57,8 +60,8 @@ func TestWebPage(t *testing.T) {
 	died := time.Now()
 	owner.Proc.Kill()
 	c.Wrappers[owner].Kill()
-	silent := p.Await(60*time.Second*Slowness, "No word from "+owner.Name())
-	moved := p.Await(60*time.Second*Slowness, "boiler moved from "+owner.Name()+" to ")
+	silent := p.Await(60*time.Second*harness.Slowness, "No word from "+owner.Name())
+	moved := p.Await(60*time.Second*harness.Slowness, "boiler moved from "+owner.Name()+" to ")
 	shown := runs.Now()
 	next, successor := c.Owner(first.First())
 	t.Logf("the page shows the silent device %v after its death, and the moved service %v after its start (%v after the death)",
@@ -68,19 +71,19 @@ func TestWebPage(t *testing.T) {
 	}
 
 	owner.Start()
-	lab.Eventually(t, owner.Name()+" has the page again", 60*time.Second*Slowness, func() error {
+	lab.Eventually(t, owner.Name()+" has the page again", 60*time.Second*harness.Slowness, func() error {
 		if got := curl(viewer, "http://"+net.Addr(owner.Number)+":7521/"); !strings.HasSuffix(got, " 200") {
 			return errors.New(got)
 		}
 		return nil
 	})
 	p.Visit(link(owner))
-	p.Await(60*time.Second*Slowness, "boiler moved from "+owner.Name()+" to "+next.Name())
+	p.Await(60*time.Second*harness.Slowness, "boiler moved from "+owner.Name()+" to "+next.Name())
 	readOnly(c, page, owner)
 }
 
 // readOnly checks the answers of the page's address with and without a token.
-func readOnly(c *Locked, page api.Page, at *Agent) {
+func readOnly(c *harness.Locked, page api.Page, at *harness.Agent) {
 	c.T.Helper()
 	url, token := "http://"+c.Net.Addr(at.Number)+":7521", "Authorization: Bearer "+page.Token
 	for _, q := range []struct {
@@ -100,7 +103,7 @@ func readOnly(c *Locked, page api.Page, at *Agent) {
 	}
 	at.Must("web", "--off")
 	for _, a := range c.Agents {
-		lab.Eventually(c.T, a.Name()+" closes the page", 60*time.Second*Slowness, func() error {
+		lab.Eventually(c.T, a.Name()+" closes the page", 60*time.Second*harness.Slowness, func() error {
 			if got := curl(a, "http://"+c.Net.Addr(a.Number)+":7521/"); got != " 000" {
 				return os.ErrExist
 			}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/integration/harness"
 )
 
 // Raft goes through wss:// at port 443, and the bridge through ws://.
@@ -11,7 +13,7 @@ func TestWebSocket(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 3)
 	b.broker.Certify()
-	AppendTo(t, b.broker.Path("conf"), fmt.Sprintf("listener 80\nprotocol websockets\nlistener 443\nprotocol websockets\ncertfile %s\nkeyfile %s\n",
+	harness.AppendTo(t, b.broker.Path("conf"), fmt.Sprintf("listener 80\nprotocol websockets\nlistener 443\nprotocol websockets\ncertfile %s\nkeyfile %s\n",
 		b.broker.Path("broker.pem"), b.broker.Path("broker.key")))
 	host := b.Net.Addr(b.broker.Number)
 	for _, a := range b.Agents {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -13,7 +14,7 @@ import (
 // absent.
 func foundingTogether(t *testing.T) []whyFault {
 	net := lab.New(t, 3)
-	all := WithKey(t, net, 3, append(PeersOf(3), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)
+	all := harness.WithKey(t, net, 3, append(harness.PeersOf(3), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)
 	one, two, three := all[0], all[1], all[2]
 	odd := append(two.Env[:len(two.Env):len(two.Env)], "EDGERAFT_BOOTSTRAP_EXPECT=2")
 	return []whyFault{
@@ -22,7 +23,7 @@ func foundingTogether(t *testing.T) []whyFault {
 			two.Env, odd = odd, two.Env
 			two.Start()
 		}, one, "founding", []string{"bootstrap_expect is 3 here and 2 on "}, "edgeraft status", func(string) {
-			two.Proc.Terminate(30 * time.Second * Slowness)
+			two.Proc.Terminate(30 * time.Second * harness.Slowness)
 			two.Env = odd
 			two.Start()
 			three.Start()
@@ -33,8 +34,8 @@ func foundingTogether(t *testing.T) []whyFault {
 // networkFaults starts three members and interrupts the network of some of them.
 func networkFaults(t *testing.T) []whyFault {
 	net := lab.New(t, 3)
-	one, two, three := NewAgent(t, net, 1), NewAgent(t, net, 2), NewAgent(t, net, 3)
-	FormOf(t, one, two, three)
+	one, two, three := harness.NewAgent(t, net, 1), harness.NewAgent(t, net, 2), harness.NewAgent(t, net, 3)
+	harness.FormOf(t, one, two, three)
 	return []whyFault{
 		{"it is cut off", func() { net.Isolate(3) }, three, "awaiting_quorum",
 			[]string{"There is no quorum: 2 of 3 voters are needed. device-3 does not hear device-1 and device-2."}, "edgeraft status", func(string) { net.Heal() }, nil},
@@ -48,8 +49,8 @@ func networkFaults(t *testing.T) []whyFault {
 // oneWayOut drops all packets from a member that still receives packets.
 func oneWayOut(t *testing.T) []whyFault {
 	net := lab.New(t, 3)
-	c := NewCluster(t, net)
-	FormOf(t, c.Agents...)
+	c := harness.NewCluster(t, net)
+	harness.FormOf(t, c.Agents...)
 	leader := c.AwaitLeader(c.Agents)
 	mute := c.Others(leader)[0]
 	return []whyFault{
@@ -61,9 +62,9 @@ func oneWayOut(t *testing.T) []whyFault {
 // wrongKeysAndNames starts devices that cannot join because of a wrong key or a wrong name.
 func wrongKeysAndNames(t *testing.T) []whyFault {
 	net := lab.New(t, 5)
-	one, two, three, four, five := NewAgent(t, net, 1), NewAgent(t, net, 2), NewAgent(t, net, 3), NewAgent(t, net, 4), NewAgent(t, net, 5)
-	key := FormOf(t, one, two)
-	joins := func(a *Agent, settings ...string) {
+	one, two, three, four, five := harness.NewAgent(t, net, 1), harness.NewAgent(t, net, 2), harness.NewAgent(t, net, 3), harness.NewAgent(t, net, 4), harness.NewAgent(t, net, 5)
+	key := harness.FormOf(t, one, two)
+	joins := func(a *harness.Agent, settings ...string) {
 		a.Env = append(a.Env, settings...)
 		if _, err := a.CLI(key+"\n", "join"); err != nil {
 			t.Fatal(err)
@@ -77,7 +78,7 @@ func wrongKeysAndNames(t *testing.T) []whyFault {
 		}, three, "wrong_key", []string{"its invitation may be the wrong one", "10.77.0.", "another invitation"}, "sudo edgeraft join --replace-key ", typed(three, key), nil},
 		{"another name of the cluster", func() { joins(four, "EDGERAFT_CLUSTER=garden") }, four, "wrong_name",
 			[]string{"may be the wrong one", `named "garden"`, "default"}, "sudo nano ", func(string) {
-				four.Proc.Terminate(30 * time.Second * Slowness)
+				four.Proc.Terminate(30 * time.Second * harness.Slowness)
 				four.Env = four.Env[:len(four.Env)-1]
 				four.Start()
 			}, nil},
@@ -85,18 +86,18 @@ func wrongKeysAndNames(t *testing.T) []whyFault {
 			[]string{`device-5 is looking for the cluster "default".`, "discovery is off"}, "sudo edgeraft doctor", nil, nil},
 		{"a second cluster was founded", func() {
 			five.Must("init", "--anyway") // a mistake: the device should have joined
-			five.Proc.Terminate(30 * time.Second * Slowness)
+			five.Proc.Terminate(30 * time.Second * harness.Slowness)
 			five.Env = five.Env[:len(five.Env)-1]
 			five.Start()
-		}, five, "second_cluster", []string{"A second cluster with this name and invitation exists: " + ClusterIDOf(t, one)}, "edgeraft join --as-new", typed(five, "", "--yes"), nil},
+		}, five, "second_cluster", []string{"A second cluster with this name and invitation exists: " + harness.ClusterIDOf(t, one)}, "edgeraft join --as-new", typed(five, "", "--yes"), nil},
 	}
 }
 
 // admission starts a cluster that admits only added devices.
 func admission(t *testing.T) []whyFault {
 	net := lab.New(t, 2)
-	one, two := NewAgent(t, net, 1, "EDGERAFT_JOIN=manual"), NewAgent(t, net, 2)
-	key := FormOf(t, one)
+	one, two := harness.NewAgent(t, net, 1, "EDGERAFT_JOIN=manual"), harness.NewAgent(t, net, 2)
+	key := harness.FormOf(t, one)
 	var id string
 	return []whyFault{
 		{"it was not admitted", func() {
@@ -106,7 +107,7 @@ func admission(t *testing.T) []whyFault {
 			two.Start()
 		}, two, "not_admitted", []string{"The cluster has not admitted device-2."}, "sudo edgeraft members add ", typed(one, ""), nil},
 		{"it was removed", func() {
-			AwaitVoters(t, one, two)
+			harness.AwaitVoters(t, one, two)
 			st, err := two.Status()
 			if err != nil {
 				t.Fatal(err)
@@ -119,14 +120,14 @@ func admission(t *testing.T) []whyFault {
 
 // brokerFaults starts two devices that are connected only by a broker.
 func brokerFaults(t *testing.T) []whyFault {
-	if Emulated() {
+	if harness.Emulated() {
 		t.Skip("NOT TESTED: says nothing about the machine code")
 	}
 	net := lab.New(t, 3)
-	b := NewBroker(t, net, 3, true)
+	b := harness.NewBroker(t, net, 3, true)
 	b.Start()
-	one, two := NewAgent(t, net, 1, b.Settings("mqtt")...), NewAgent(t, net, 2, b.Settings("mqtt")...)
-	FormOf(t, one, two)
+	one, two := harness.NewAgent(t, net, 1, b.Settings("mqtt")...), harness.NewAgent(t, net, 2, b.Settings("mqtt")...)
+	harness.FormOf(t, one, two)
 	return []whyFault{
 		{"the broker is down, and a device too", func() {
 			b.Proc.Kill()
@@ -140,14 +141,14 @@ func brokerFaults(t *testing.T) []whyFault {
 			b.Write("password", "wrong\n")
 			b.Proc.Kill()
 			b.Start()
-		}, one, "mqtt_connecting", []string{"not authorized", "mqtt.password_file"}, "sudo edgeraft doctor", func(string) { b.Write("password", BrokerPassword) }, nil},
+		}, one, "mqtt_connecting", []string{"not authorized", "mqtt.password_file"}, "sudo edgeraft doctor", func(string) { b.Write("password", harness.BrokerPassword) }, nil},
 	}
 }
 
 // awaitSilent waits until a device counts the silent device as missing.
-func awaitSilent(t *testing.T, a, silent *Agent) {
+func awaitSilent(t *testing.T, a, silent *harness.Agent) {
 	t.Helper()
-	lab.Eventually(t, a.Name()+" misses "+silent.Name(), 60*time.Second*Slowness, func() error {
+	lab.Eventually(t, a.Name()+" misses "+silent.Name(), 60*time.Second*harness.Slowness, func() error {
 		st, err := a.Status()
 		if err != nil {
 			return err
@@ -164,13 +165,13 @@ func awaitSilent(t *testing.T, a, silent *Agent) {
 // givenUp recovers a cluster without a device that later returns.
 func givenUp(t *testing.T) []whyFault {
 	net := lab.New(t, 2)
-	one, two := NewAgent(t, net, 1), NewAgent(t, net, 2)
-	FormOf(t, one, two)
+	one, two := harness.NewAgent(t, net, 1), harness.NewAgent(t, net, 2)
+	harness.FormOf(t, one, two)
 	return []whyFault{
 		{"the cluster was recovered without it", func() {
-			old := ClusterIDOf(t, one)
+			old := harness.ClusterIDOf(t, one)
 			two.Proc.Kill()
-			lab.Eventually(t, "the recovery", 60*time.Second*Slowness, func() error {
+			lab.Eventually(t, "the recovery", 60*time.Second*harness.Slowness, func() error {
 				_, err := one.CLI("", "recover", "--yes", "--cluster-id", old)
 				return err
 			})

@@ -11,13 +11,14 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
 
 // oneDevice has faults that stop an agent, or that deny a user access to it.
 func oneDevice(t *testing.T) []whyFault {
-	a := NewAgent(t, lab.New(t, 1), 1)
+	a := harness.NewAgent(t, lab.New(t, 1), 1)
 	config, key, database := filepath.Join(a.Dir, "edgeraft.toml"), filepath.Join(a.Dir, "cluster.key"), filepath.Join(a.Dir, "data", "log.db")
 	socket, good := filepath.Join(a.Dir, "s"), readFile(t, config)
 	restart := func(string) {
@@ -34,19 +35,19 @@ func oneDevice(t *testing.T) []whyFault {
 		{"it was killed, and its configuration misspelt", func() {
 			a.Proc.Kill()
 			writeFile(t, config, append([]byte("nmae = \"x\"\n"), good...))
-			Chmod(t, key, 0o644) // a second fault, which the agent would find later
+			harness.Chmod(t, key, 0o644) // a second fault, which the agent would find later
 		}, a, "config_wrong", []string{config + " line 1: nmae"}, "sudo nano " + config, nil, nil},
 		{"then the key is one that all may read", func() { writeFile(t, config, good) }, a, "key_unusable", []string{"others may read or write " + key},
 			"sudo chmod 600 " + key, func(next string) { typed(a, "")(next); a.Start() }, nil},
 		{"it was killed", func() { a.Proc.Kill() }, a, "agent_not_running", []string{"it left its socket " + socket + " behind, so it was killed or crashed"},
 			"edgeraft run", restart, nil},
 		{"the cluster's name was changed", func() {
-			a.Proc.Terminate(30 * time.Second * Slowness)
+			a.Proc.Terminate(30 * time.Second * harness.Slowness)
 			a.Env = append(a.Env, "EDGERAFT_CLUSTER=other")
 		}, a, "database_other", []string{database[:len(database)-7], `the cluster default`}, "sudo nano " + config,
 			func(string) { a.Env = a.Env[:len(a.Env)-1]; a.Start() }, nil},
 		{"the database is of a newer format", func() {
-			a.Proc.Terminate(30 * time.Second * Slowness)
+			a.Proc.Terminate(30 * time.Second * harness.Slowness)
 			whole = readFile(t, database)
 			formatOfTheFuture(t, database)
 		}, a, "database_newer", []string{"was written by a newer version"}, "sudo apt install edgeraft",
@@ -55,7 +56,7 @@ func oneDevice(t *testing.T) []whyFault {
 }
 
 // inGroup checks that the same user has access as a member of the socket's group.
-func inGroup(t *testing.T, a *Agent) func(string) {
+func inGroup(t *testing.T, a *harness.Agent) func(string) {
 	return func(string) {
 		info, err := os.Stat(filepath.Join(a.Dir, "s"))
 		if err != nil {
@@ -90,11 +91,11 @@ func formatOfTheFuture(t *testing.T, path string) {
 // noRoomToStart starts an agent that has no disk space for its database.
 func noRoomToStart(t *testing.T) []whyFault {
 	net := lab.New(t, 1)
-	a := NewAgent(t, net, 1)
+	a := harness.NewAgent(t, net, 1)
 	a.SmallDisk(40 << 20) // large enough that the disk is not nearly full with a database
 	empty := a.FillDisk()
-	p := net.Start(1, lab.Command{Name: "an agent without room", Args: append(Program, "run"), Env: a.Env})
-	if err := p.Wait(20 * time.Second * Slowness); err == nil {
+	p := net.Start(1, lab.Command{Name: "an agent without room", Args: append(harness.Program, "run"), Env: a.Env})
+	if err := p.Wait(20 * time.Second * harness.Slowness); err == nil {
 		t.Error("it started without room")
 	}
 	data := filepath.Join(a.Dir, "data")
@@ -107,13 +108,13 @@ func noRoomToStart(t *testing.T) []whyFault {
 // storageOfAMember damages the storage of members, and copies the data of one.
 func storageOfAMember(t *testing.T) []whyFault {
 	net := lab.New(t, 4)
-	one, two, three, copied := NewAgent(t, net, 1), NewAgent(t, net, 2), NewAgent(t, net, 3), NewAgent(t, net, 4)
-	FormOf(t, one, two, three)
-	database := func(a *Agent) string { return filepath.Join(a.Dir, "data", "log.db") }
-	back := func(a *Agent) func(string) {
+	one, two, three, copied := harness.NewAgent(t, net, 1), harness.NewAgent(t, net, 2), harness.NewAgent(t, net, 3), harness.NewAgent(t, net, 4)
+	harness.FormOf(t, one, two, three)
+	database := func(a *harness.Agent) string { return filepath.Join(a.Dir, "data", "log.db") }
+	back := func(a *harness.Agent) func(string) {
 		return func(string) {
 			a.Start()
-			AwaitVoters(t, one, two, three)
+			harness.AwaitVoters(t, one, two, three)
 		}
 	}
 	return []whyFault{
@@ -135,9 +136,9 @@ func storageOfAMember(t *testing.T) []whyFault {
 				}
 			}
 			one.Start()
-			AwaitVoters(t, one, two, three)
-			copied.Proc = net.Start(copied.Number, lab.Command{Name: "the copy", Args: append(Program, "run"), Env: copied.Env})
-			if err := copied.Proc.Wait(30 * time.Second * Slowness); err == nil {
+			harness.AwaitVoters(t, one, two, three)
+			copied.Proc = net.Start(copied.Number, lab.Command{Name: "the copy", Args: append(harness.Program, "run"), Env: copied.Env})
+			if err := copied.Proc.Wait(30 * time.Second * harness.Slowness); err == nil {
 				t.Error("the copy ended as if all were well")
 			}
 		}, copied, "database_copied", []string{filepath.Join(copied.Dir, "data") + " are a copy of another device's"}, "sudo edgeraft join --as-new",

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/test/powercut"
 )
@@ -16,9 +17,9 @@ import (
 // fullDisks fills the disks of two of three voters.
 func fullDisks(t *testing.T) []whyFault {
 	net := lab.New(t, 3)
-	c := &Cluster{T: t, Net: net}
+	c := &harness.Cluster{T: t, Net: net}
 	for i := range 3 {
-		a := NewAgent(t, net, i+1, append(PeersOf(3), "EDGERAFT_LIMITS_LOG_BYTES=134217728")...)
+		a := harness.NewAgent(t, net, i+1, append(harness.PeersOf(3), "EDGERAFT_LIMITS_LOG_BYTES=134217728")...)
 		a.SmallDisk(48 << 20)
 		c.Agents = append(c.Agents, a)
 	}
@@ -57,10 +58,10 @@ func fullDisks(t *testing.T) []whyFault {
 // stuckDisks blocks the writes of two of three voters.
 func stuckDisks(t *testing.T) []whyFault {
 	net := lab.New(t, 3)
-	c := &Cluster{T: t, Net: net}
-	disks := map[*Agent]*powercut.Disk{}
+	c := &harness.Cluster{T: t, Net: net}
+	disks := map[*harness.Agent]*powercut.Disk{}
 	for i := range 3 {
-		a := NewAgent(t, net, i+1, PeersOf(3)...)
+		a := harness.NewAgent(t, net, i+1, harness.PeersOf(3)...)
 		disks[a] = lab.Disk(t, filepath.Join(a.Dir, "data"))
 		c.Agents = append(c.Agents, a)
 	}
@@ -75,7 +76,7 @@ func stuckDisks(t *testing.T) []whyFault {
 			for _, a := range stuck {
 				disks[a].Slow(func() time.Duration { <-stick; return 0 })
 			}
-			net.Start(leader.Number, lab.Command{Name: "a write", Args: append(Program, "put", "k", "v"), Env: leader.Env})
+			net.Start(leader.Number, lab.Command{Name: "a write", Args: append(harness.Program, "put", "k", "v"), Env: leader.Env})
 		}, leader, "majority_stuck", []string{"Nothing can be changed: the disks of ", stuck[0].Name(), stuck[1].Name()}, "dmesg", nil, nil},
 		{"the disk is stuck", func() {
 			stuck[0].AwaitFinding("disk_stuck", "The disk of "+stuck[0].Name()+" is stuck")

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -22,14 +23,14 @@ import (
 type whyFault struct {
 	fault string
 	do    func() // causes the fault; nil: the fault exists already
-	asked *Agent
+	asked *harness.Agent
 	code  string
 	says  []string // parts of the first line
 	next  string   // the beginning of the command on the second line
 	// mend follows the advice of the second line. Then the device must be healthy. nil: the next
 	// fault builds on this one.
 	mend func(next string)
-	by   func(stdin string, args ...string) (string, error) // runs the command line; nil: asked.cli
+	by   func(stdin string, args ...string) (string, error) // runs the command line; nil: asked.CLI
 }
 
 // whyScenes are groups of faults with real processes. Each group has its own network.
@@ -100,7 +101,7 @@ func (f whyFault) await(t *testing.T) (first, next string) {
 	if ask == nil {
 		ask = f.asked.CLI
 	}
-	lab.Eventually(t, "why names the cause of: "+f.fault, 60*time.Second*Slowness, func() error {
+	lab.Eventually(t, "why names the cause of: "+f.fault, 60*time.Second*harness.Slowness, func() error {
 		out, err := ask("", "why", "--json")
 		var found api.Finding
 		if json.Unmarshal([]byte(out), &found) != nil || found.Code != f.code {
@@ -113,7 +114,7 @@ func (f whyFault) await(t *testing.T) (first, next string) {
 		out, err = ask("", "why")
 		wrong := fmt.Errorf("it says %q (%v), want %q, %q and Next: %s", out, err, f.code, f.says, f.next)
 		var lines []string
-		if lines = strings.Split(out, "\n"); ExitCodeOf(err) != code || len(lines) != 3 {
+		if lines = strings.Split(out, "\n"); harness.ExitCodeOf(err) != code || len(lines) != 3 {
 			return wrong
 		}
 		for _, part := range f.says {
@@ -135,10 +136,10 @@ func (f whyFault) await(t *testing.T) (first, next string) {
 // first finding. It returns the number of these devices.
 func awaitOneTruth(t *testing.T, net *lab.Network, fault string) (devices int) {
 	t.Helper()
-	lab.Eventually(t, "all devices say the same of: "+fault, 30*time.Second*Slowness, func() error {
+	lab.Eventually(t, "all devices say the same of: "+fault, 30*time.Second*harness.Slowness, func() error {
 		devices = 0
 		said := map[string]string{} // by cluster ID
-		for _, a := range AgentsOn(net) {
+		for _, a := range harness.AgentsOn(net) {
 			st, err := a.Status()
 			if err != nil || st.Cluster.Leader == "" {
 				continue // the agent is stopped or isolated
@@ -159,11 +160,11 @@ func awaitOneTruth(t *testing.T, net *lab.Network, fault string) (devices int) {
 }
 
 // awaitWell waits until `edgeraft why` reports a healthy device, with the given words.
-func awaitWell(t *testing.T, a *Agent, when string, words ...string) {
+func awaitWell(t *testing.T, a *harness.Agent, when string, words ...string) {
 	t.Helper()
 	// The finding about a second cluster takes the longest: it stays for two minutes after the last
 	// contact.
-	lab.Eventually(t, a.Name()+" is well "+when, 3*time.Minute*Slowness, func() error {
+	lab.Eventually(t, a.Name()+" is well "+when, 3*time.Minute*harness.Slowness, func() error {
 		status, err := a.Status()
 		if err != nil {
 			return err
@@ -187,7 +188,7 @@ func awaitWell(t *testing.T, a *Agent, when string, words ...string) {
 
 // typed runs the recommended command without the remark in brackets. It gives the key on standard
 // input.
-func typed(a *Agent, key string, more ...string) func(next string) {
+func typed(a *harness.Agent, key string, more ...string) func(next string) {
 	return func(next string) {
 		a.T.Helper()
 		line, _, _ := strings.Cut(next, "   (")
@@ -210,15 +211,15 @@ func typed(a *Agent, key string, more ...string) func(next string) {
 func TestPulledPlug(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := &Cluster{T: t, Net: net}
+	c := &harness.Cluster{T: t, Net: net}
 	alarm, alarms := filepath.Join(t.TempDir(), "alarm"), filepath.Join(t.TempDir(), "alarms")
 	if err := os.WriteFile(alarm, []byte("#!/bin/sh\necho \"$1: $2\" >> "+alarms+"\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 3 {
-		c.Agents = append(c.Agents, NewAgent(t, net, i+1, "EDGERAFT_ON_ALARM="+alarm))
+		c.Agents = append(c.Agents, harness.NewAgent(t, net, i+1, "EDGERAFT_ON_ALARM="+alarm))
 	}
-	FormOf(t, c.Agents...)
+	harness.FormOf(t, c.Agents...)
 	for _, a := range c.Agents {
 		awaitWell(t, a, "with three of three", "Everything is fine. 3 devices")
 	}
@@ -234,7 +235,7 @@ func TestPulledPlug(t *testing.T) {
 		{"member_missing", off.Name() + " has been missing since ", 1},
 	} {
 		for _, a := range rest {
-			lab.Eventually(t, a.Name()+" says "+stage.code, 5*time.Minute*Slowness, func() error {
+			lab.Eventually(t, a.Name()+" says "+stage.code, 5*time.Minute*harness.Slowness, func() error {
 				st, err := a.Status()
 				if err != nil || len(st.Findings) == 0 || st.Findings[0].Code != stage.code || !strings.Contains(st.Findings[0].Text, stage.says) {
 					return fmt.Errorf("%+v, %v", st.Findings, err)
@@ -242,7 +243,7 @@ func TestPulledPlug(t *testing.T) {
 				return nil
 			})
 			t.Logf("%s says %s after %v", a.Name(), stage.code, time.Since(pulled).Round(100*time.Millisecond))
-			if _, err := a.CLI("", "status"); ExitCodeOf(err) != stage.exit {
+			if _, err := a.CLI("", "status"); harness.ExitCodeOf(err) != stage.exit {
 				t.Errorf("status on %s: %v, want exit code %d", a.Name(), err, stage.exit)
 			}
 			a.AwaitLog("code=" + stage.code)
@@ -250,7 +251,7 @@ func TestPulledPlug(t *testing.T) {
 		}
 		awaitOneTruth(t, net, stage.code)
 	}
-	lab.Eventually(t, "people are told", 60*time.Second*Slowness, func() error {
+	lab.Eventually(t, "people are told", 60*time.Second*harness.Slowness, func() error {
 		_, err := os.Stat(alarms)
 		return err
 	})
@@ -258,7 +259,7 @@ func TestPulledPlug(t *testing.T) {
 	for _, a := range c.Agents {
 		awaitWell(t, a, "with all back")
 	}
-	lab.Eventually(t, "people are told once", 30*time.Second*Slowness, func() error {
+	lab.Eventually(t, "people are told once", 30*time.Second*harness.Slowness, func() error {
 		text, _ := os.ReadFile(alarms)
 		begun, over, ok := strings.Cut(string(text), "\nover: ")
 		if said := off.Name() + " has been missing since "; !ok || !strings.HasPrefix(begun, "problem: "+said) || !strings.HasPrefix(over, said) || strings.Count(over, "\n") != 1 {
@@ -266,8 +267,8 @@ func TestPulledPlug(t *testing.T) {
 		}
 		return nil
 	})
-	off.Proc.Terminate(30 * time.Second * Slowness) // an intended stop causes no alarm
-	lab.Eventually(t, "it counts as restarting", 30*time.Second*Slowness, func() error {
+	off.Proc.Terminate(30 * time.Second * harness.Slowness) // an intended stop causes no alarm
+	lab.Eventually(t, "it counts as restarting", 30*time.Second*harness.Slowness, func() error {
 		for _, a := range rest {
 			st, err := a.Status()
 			if err != nil || !slices.ContainsFunc(st.Members, func(m api.Member) bool { return m.Name == off.Name() && m.State == api.MemberRestarting }) {

@@ -1,4 +1,4 @@
-package integration
+package harness
 
 import (
 	"cmp"
@@ -20,7 +20,7 @@ type Locked struct {
 	File     string
 	Wrappers map[*Agent]*lab.Process
 	started  int           // the number of started wrappers
-	TTL      time.Duration // 0: lockTTL
+	TTL      time.Duration // 0: LockTTL
 }
 
 // StartWrapper starts the wrapper of a device. Every second worker ignores SIGTERM.

@@ -1,4 +1,4 @@
-package integration
+package harness
 
 import (
 	"fmt"
@@ -28,17 +28,16 @@ var (
 	Slowness time.Duration = 1
 )
 
-func TestMain(m *testing.M) {
-	switch os.Getenv(EnvRole) {
-	case roleDiscover:
-		discover(os.Args[1:])
-		return
-	case roleQueueWorkers:
-		workers := queueWorkers{device: os.Args[1], journal: jobJournal(os.Args[2]), holdFile: os.Args[3]}
-		fmt.Fprintln(os.Stderr, workers.run())
-		os.Exit(1)
-	case roleWorker:
-		if err := runs.Work(os.Args[1:]); err != nil {
+// Main is the TestMain of a package of tests. It builds the program under test, and runs them. If EnvRole names one of
+// roles, the binary is that helper program instead.
+func Main(m *testing.M, roles map[string]func(args []string) error) {
+	role := os.Getenv(EnvRole)
+	helper := roles[role]
+	if role == roleWorker {
+		helper = runs.Work
+	}
+	if helper != nil {
+		if err := helper(os.Args[1:]); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
