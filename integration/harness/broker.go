@@ -99,7 +99,7 @@ func (b *Broker) Settings(transports string) []string {
 // ACLOfDocs returns the access control list from the documentation.
 func ACLOfDocs(t testing.TB) string {
 	t.Helper()
-	text, err := os.ReadFile("../docs/operate/mqtt.md")
+	text, err := os.ReadFile("../../docs/operate/mqtt.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,11 @@
+package agent
+
+import (
+	"testing"
+
+	"github.com/edgeraft/edgeraft/integration/harness"
+)
+
+func TestMain(m *testing.M) {
+	harness.Main(m, map[string]func([]string) error{roleDiscover: discover})
+}

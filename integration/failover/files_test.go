@@ -1,0 +1,175 @@
+package failover
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"flag"
+	"fmt"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/harness"
+	"github.com/edgeraft/edgeraft/integration/lab"
+)
+
+var (
+	syncEdits   = flag.Int("sync-edits", 30, "random changes of TestSyncedFolders")
+	syncDevices = flag.Int("sync-devices", 3, "devices of TestSyncedFolders")
+)
+
+// changeFolder writes or removes a random file.
+func changeFolder(c *harness.Folders, r *rand.Rand, a *harness.Agent, number int) {
+	name := filepath.Join(c.Dirs[a], fmt.Sprintf("folder-%d/file-%d", r.IntN(3), r.IntN(4)))
+	if r.IntN(5) == 0 {
+		if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			c.T.Fatal(err)
+		}
+		return
+	}
+	text := fmt.Sprintf("%d from %s%s", number, a.Name(), strings.Repeat(".", r.IntN(50000)))
+	for range 3 { // another device may have removed the folder
+		_ = os.MkdirAll(filepath.Dir(name), 0o755)
+		if os.WriteFile(name, []byte(text), 0o644) == nil {
+			return
+		}
+	}
+}
+
+// All devices change random files of a folder, while devices are killed and isolated. At the end
+// all folders are equal.
+func TestSyncedFolders(t *testing.T) {
+	t.Parallel()
+	c := harness.NewFolders(t, *syncDevices)
+	c.Args = func(a *harness.Agent) []string {
+		return []string{"sync", c.Dirs[a], "--name", "app", "--then", "echo ran > " + filepath.Join(a.Dir, "then")}
+	}
+	for _, a := range c.Agents {
+		runSync(c, a)
+	}
+	seed := rand.Uint64()
+	t.Logf("seed %d", seed)
+	r := rand.New(rand.NewPCG(seed, 0))
+	pace := time.NewTicker(200 * time.Millisecond) // one save then has several changes
+	defer pace.Stop()
+	mend := func() {}
+	for i := range *syncEdits {
+		<-pace.C
+		changeFolder(c, r, c.Agents[r.IntN(len(c.Agents))], i)
+		if i%10 != 5 {
+			continue
+		}
+		mend()
+		switch a := c.Agents[r.IntN(len(c.Agents))]; r.IntN(3) {
+		case 0:
+			c.Net.Isolate(a.Number)
+			mend = c.Net.Heal
+		case 1:
+			a.Proc.Kill()
+			mend = a.Start
+		default:
+			c.Proc[a].Kill()
+			mend = func() { runSync(c, a) }
+		}
+	}
+	mend()
+	for _, a := range c.Agents {
+		if err := os.WriteFile(filepath.Join(c.Dirs[a], "last-of-"+a.Name()), []byte("x"), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	lab.Eventually(t, "all folders are alike", 120*time.Second*harness.Slowness, func() error {
+		want := folderContent(c, c.Agents[0], false)
+		for _, a := range c.Agents {
+			got := folderContent(c, a, false)
+			if want["last-of-"+a.Name()] == "" || !maps.Equal(got, want) {
+				return fmt.Errorf("%s has %d files, %s has %d", a.Name(), len(got), c.Agents[0].Name(), len(want))
+			}
+		}
+		return nil
+	})
+	for _, a := range c.Agents {
+		// The command runs only after the files are in place.
+		lab.Eventually(t, "the command after a change runs on "+a.Name(), 60*time.Second*harness.Slowness, func() error {
+			_, err := os.Stat(filepath.Join(a.Dir, "then"))
+			return err
+		})
+		t.Logf("%s: %d files, %d versions that lost", a.Name(), len(folderContent(c, a, false)), len(folderContent(c, a, true)))
+	}
+}
+
+// awaitSaved waits until the cluster has stored a small file of the lock.
+func awaitSaved(c *harness.Folders, a *harness.Agent, name string) {
+	c.T.Helper()
+	sum := sha256.Sum256([]byte(folderContent(c, a, false)[name]))
+	key := ".edgeraft/files/lock/boiler/pieces/" + base64.RawURLEncoding.EncodeToString(sum[:])
+	lab.Eventually(c.T, "the cluster has the file "+name, 60*time.Second*harness.Slowness, func() error {
+		ctx, cancel := context.WithTimeout(c.T.Context(), time.Second*harness.Slowness)
+		defer cancel()
+		_, err := a.Client.Get(ctx, key, client.GetOptions{})
+		return err
+	})
+}
+
+// When a device dies, the files of a program move to the next owner of its lock. Later writes on
+// the dead device are kept aside there.
+func TestLockedFiles(t *testing.T) {
+	t.Parallel()
+	c := harness.NewFolders(t, 3)
+	c.Args = func(a *harness.Agent) []string {
+		return []string{"lock", "--restart", "--ttl", harness.LockTTL.String(), "--files", c.Dirs[a], "boiler", "--",
+			"sh", "-c", `echo "$1" >> "$0/runs"; exec sleep 1000`, c.Dirs[a], a.Name()}
+	}
+	for _, a := range c.Agents {
+		runSync(c, a)
+	}
+	var runs []string
+	// next waits until the program has run once more with the files of its last run, and until the
+	// cluster has stored them.
+	next := func() *harness.Agent {
+		t.Helper()
+		var owner *harness.Agent
+		lab.Eventually(t, "the program runs with its files", 60*time.Second*harness.Slowness, func() error {
+			for _, a := range c.Agents {
+				lines := strings.Fields(folderContent(c, a, false)["runs"])
+				if len(lines) == len(runs)+1 && slices.Equal(lines[:len(runs)], runs) && lines[len(runs)] == a.Name() {
+					owner = a
+				}
+			}
+			if owner == nil {
+				return fmt.Errorf("the program ran on %v", runs)
+			}
+			return nil
+		})
+		runs = append(runs, owner.Name())
+		awaitSaved(c, owner, "runs")
+		return owner
+	}
+	first := next()
+	first.Proc.Kill()
+	c.Proc[first].Kill()
+	next()
+	late := filepath.Join(c.Dirs[first], "runs")
+	if err := os.WriteFile(late, []byte("a late write"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	first.Start()
+	runSync(c, first)
+	c.AwaitMembers()
+	first.Must("locks", "move", "boiler", first.Name())
+	if owner := next(); owner != first {
+		t.Errorf("the program runs on %s", owner.Name())
+	}
+	if got := folderContent(c, first, true); len(got) != 1 || !slices.Contains(slices.Collect(maps.Values(got)), "a late write") {
+		t.Errorf("aside are %q", got)
+	}
+}

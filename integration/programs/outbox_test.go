@@ -1,0 +1,283 @@
+package programs
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/boltlog"
+	"github.com/edgeraft/edgeraft/integration/harness"
+	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/test/powercut"
+)
+
+// readingLogger puts ten numbered readings a second.
+type readingLogger struct {
+	t            *testing.T
+	stop         func()
+	mu           sync.Mutex
+	acknowledged []int
+	inOutbox     int
+	direct       bool // the last reading was committed at once
+}
+
+func startReadings(t *testing.T, a *harness.Agent) *readingLogger {
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	l := &readingLogger{t: t, stop: func() { cancel(); running.Wait() }}
+	t.Cleanup(l.stop)
+	running.Go(func() {
+		tick := time.Tick(100 * time.Millisecond)
+		for n := 0; ctx.Err() == nil; n++ {
+			<-tick
+			if queued, err := a.Client.PutJobViaOutbox(ctx, testQueue, []byte(strconv.Itoa(n)), client.JobOptions{}); err == nil {
+				l.note(n, queued)
+			}
+		}
+	})
+	return l
+}
+
+func (l *readingLogger) note(n int, queued api.Queued) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.acknowledged = append(l.acknowledged, n)
+	l.direct = !queued.Outbox
+	if queued.Outbox {
+		l.inOutbox++
+	}
+}
+
+func (l *readingLogger) await(what string, reached func() bool) {
+	l.t.Helper()
+	lab.Eventually(l.t, what, 3*time.Minute*harness.Slowness, func() error {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if !reached() {
+			return fmt.Errorf("%d of %d readings went into the outbox", l.inOutbox, len(l.acknowledged))
+		}
+		return nil
+	})
+}
+
+// forwardedValues waits until the outbox is empty, and returns the jobs of the queue.
+func forwardedValues(a *harness.Agent) (values []string) {
+	a.T.Helper()
+	var jobs []api.Job
+	lab.Eventually(a.T, "the outbox is empty", 2*time.Minute*harness.Slowness, func() error {
+		st, err := a.Status()
+		if err != nil || len(st.Outbox.Queues) > 0 {
+			return fmt.Errorf("it has %+v (%v)", st.Outbox, err)
+		}
+		jobs, err = a.Client.Jobs(a.T.Context(), testQueue, "")
+		return err
+	})
+	for _, j := range jobs {
+		value, _ := j.Data()
+		values = append(values, string(value))
+	}
+	return values
+}
+
+func forwards(a *harness.Agent, want ...string) {
+	a.T.Helper()
+	if got := forwardedValues(a); !slices.Equal(got, want) {
+		a.T.Fatalf("the queue has %q, want %q", got, want)
+	}
+}
+
+func putInOutbox(a *harness.Agent, values ...string) {
+	a.T.Helper()
+	for _, v := range values {
+		answersWith(a, "queue put --outbox "+testQueue+" "+v, "outbox")
+	}
+}
+
+func TestOutboxThroughPartitionAndPowerCuts(t *testing.T) {
+	t.Parallel()
+	c := harness.NewCluster(t, lab.New(t, 3), "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521")
+	sensor := c.Agents[2]
+	card := lab.NewCard(t, t.TempDir(), 256)
+	sensor.Env = append(sensor.Env, "EDGERAFT_DATA_DIR="+card.Dir+"/data")
+	c.Form()
+	l := startReadings(t, sensor)
+	l.await("readings are committed", func() bool { return l.direct })
+
+	c.Net.Isolate(sensor.Number)
+	for _, readings := range []int{400, 800} {
+		l.await("the outbox grows", func() bool { return l.inOutbox >= readings })
+		sensor.Proc.Pause()
+		card.Fail()
+		sensor.Proc.Kill()
+		card.CutPower()
+		sensor.Start()
+		answersWith(sensor, "queue put --outbox boots x", "outbox")
+	}
+	l.await("the outbox has two minutes of readings", func() bool { return l.inOutbox >= 1200 })
+	sensor.AwaitFinding("outbox_waiting")
+	answersWith(sensor, "status", "OUTBOX", "no_leader")
+	c.Net.Heal()
+	l.await("readings are committed again", func() bool { return l.direct })
+	l.stop()
+
+	arrived := map[int]bool{}
+	last := -1
+	for _, value := range forwardedValues(sensor) {
+		n, err := strconv.Atoi(value)
+		if err != nil || n <= last {
+			t.Fatalf("reading %s follows %d", value, last)
+		}
+		arrived[n] = true
+		last = n
+	}
+	t.Logf("%d readings acknowledged, %d of them by the outbox; %d arrived", len(l.acknowledged), l.inOutbox, len(arrived))
+	if lost := slices.DeleteFunc(l.acknowledged, func(n int) bool { return arrived[n] }); len(lost) > 0 {
+		t.Errorf("these readings are lost: %v", lost)
+	}
+}
+
+func TestOutboxBesideEarlierRelease(t *testing.T) {
+	t.Parallel()
+	c := harness.ReleasedCluster(t, lab.FifthRelease)
+	sensor := c.Agents[0]
+	sensor.Upgrade()
+	sensor.AwaitCLI("queue", "put", "--idempotency-key", "k", testQueue, "a")
+	c.Net.Isolate(sensor.Number)
+	putInOutbox(sensor, "b", "c")
+	answersWith(sensor, "queue put --outbox --after 1h later x", "outbox")
+	c.Net.Heal()
+	sensor.AwaitFinding("outbox_stuck", "later")
+	awaitQueue(c.Agents[1], api.Queue{Waiting: 3})
+	answersWith(sensor, "queue list later outbox", "x")
+	answersWith(sensor, "queue drop later outbox", "1")
+	forwards(sensor, "a", "b", "c")
+
+	c.Net.Isolate(sensor.Number)
+	putInOutbox(sensor, "d", "e")
+	sensor.AwaitCLI("recover", "--yes", "--cluster-id", sensor.MustStatus().Cluster.ID)
+	forwards(sensor, "a", "b", "c", "d", "e")
+}
+
+func TestOutboxOnFullCard(t *testing.T) {
+	t.Parallel()
+	a := harness.NewLoneAgent(t)
+	a.SmallDisk(64 << 20)
+	a.StartAlone()
+	for _, value := range []string{"a", "b"} { // without the file, and with it
+		empty := a.FillDisk()
+		_, err := a.Client.PutJobViaOutbox(t.Context(), testQueue, make([]byte, 60_000), client.JobOptions{})
+		if client.Code(err) != api.CodeOutboxFull {
+			t.Fatalf("a put on a full card: %v", err)
+		}
+		a.AwaitFinding("outbox_full")
+		empty()
+		putInOutbox(a, value)
+	}
+	a.Must("init")
+	forwards(a, "a", "b")
+}
+
+func TestOutboxOnFailingCard(t *testing.T) {
+	t.Parallel()
+	a := harness.NewLoneAgent(t)
+	disk := lab.Disk(t, a.Path("data"))
+	a.StartAlone()
+	putInOutbox(a, "a")
+	disk.Fail(func(e powercut.Event) syscall.Errno {
+		if e.Kind == powercut.Sync {
+			return syscall.ENOSPC // unlike that of a write, it is final
+		}
+		return 0
+	})
+	put := []string{"queue", "put", "--outbox", testQueue, "refused"}
+	a.Fails(put, 1, "restart")
+	disk.Fail(nil)
+	a.Fails(put, 1, "restart")
+	a.AwaitFinding("outbox_failed")
+	a.Proc.Kill()
+	a.StartAlone()
+	putInOutbox(a, "b")
+	a.Must("init")
+	forwards(a, "a", "b")
+}
+
+func TestOutboxWithDamagedFile(t *testing.T) {
+	t.Parallel()
+	a := harness.NewLoneAgent(t)
+	a.StartAlone()
+	putInOutbox(a, "a", "unlucky", "c")
+	a.Proc.Kill()
+	file := a.Path("data/outbox.db")
+	content, err := os.ReadFile(file)
+	if err == nil {
+		err = os.WriteFile(file, bytes.ReplaceAll(content, []byte("unlucky"), []byte("unluckY")), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.StartAlone()
+	a.Must("init")
+	a.AwaitFinding("outbox_damaged")
+	forwards(a, "a", "c")
+}
+
+func TestOutboxKeepsTheTimesOfJobs(t *testing.T) {
+	t.Parallel()
+	a := harness.NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_DISCOVERY=off")
+	a.Start()
+	putInOutbox(a, "late --within 1ms", "later --after 1h", "timely --within 1h")
+	a.Must("init")
+	forwards(a, "late", "later", "timely")
+	work(a, "sleep 600")
+	awaitQueue(a, api.Queue{Running: 1, Failed: 1})
+	answersWith(a, "queue list water running", "timely")
+	answersWith(a, "queue list water scheduled", "later")
+}
+
+// The file is made and grows meanwhile, and writes in flight are torn.
+func TestOutboxSurvivesPowerCutAtEveryWrite(t *testing.T) {
+	t.Parallel()
+	a := harness.NewLoneAgent(t)
+	disk := lab.Disk(t, a.Path("data"))
+	a.StartAlone()
+	first := disk.Len()
+	var acknowledged []int // positions in the recording
+	for range 12 {
+		putInOutbox(a, fmt.Sprintf("%03000d", 0))
+		acknowledged = append(acknowledged, disk.Len())
+	}
+	history := powercut.NewHistory(disk.Recording(), powercut.Faults{})
+	for at := first; at < history.Len(); at++ {
+		want, _ := slices.BinarySearch(acknowledged, at+1)
+		for _, mode := range powercut.Modes() {
+			if got, err := outboxJobsOn(history.State(at, mode, 1)); err != nil || got < want {
+				t.Fatalf("a cut at %d (%v) leaves %d of %d jobs: %v", at, mode, got, want, err)
+			}
+		}
+	}
+}
+
+func outboxJobsOn(card *powercut.Image) (jobs int, err error) {
+	if _, exists := card.Lookup("outbox.db"); !exists {
+		return 0, nil
+	}
+	content, err := card.ReadFile("outbox.db")
+	if err != nil {
+		return 0, err
+	}
+	err = boltlog.Walk(bytes.NewReader(content), int64(len(content)), func(bucket, _, _ []byte) {
+		if string(bucket) == "jobs" {
+			jobs++
+		}
+	})
+	return jobs, err
+}
