@@ -52,7 +52,7 @@ limits)
 	go test "./$replica/stream" -run '^$' -benchtime 1x -timeout 0 -bench Limits
 	;;
 faults)
-	go test ./integration -v -run DataFaults -timeout 0 -parallel "${3:-1}" -data-clusters "${3:-1}" -data-faults "${2:?the number of faults}"
+	go test ./integration/failover -v -run DataFaults -timeout 0 -parallel "${3:-1}" -data-clusters "${3:-1}" -data-faults "${2:?the number of faults}"
 	;;
 storage)
 	go test "./$data/takeover" -seeds "${2:?the number of seeds}0"

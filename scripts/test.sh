@@ -78,7 +78,7 @@ step_planted() { GOGC=400 go_test_only '^TestPlanted$' ./raft/rafttest; }
 
 step_race() {
 	local packages status=0
-	packages=$(go list ./... | grep -vxFf <(go list "${single_threaded[@]}" "${mixed[@]}" ./integration ./integration/guest ./integration/systemd/...))
+	packages=$(go list ./... | grep -vxFf <(go list "${single_threaded[@]}" "${mixed[@]}" ./integration/{agent,programs,failover,guest} ./integration/systemd/...))
 	# The broker in the tests of mqttcomms has races of its own, and is not under test.
 	# shellcheck disable=SC2086 # a list of packages
 	go_test_race -gcflags='github.com/mochi-mqtt/server/v2/...=-race=false' -parallel 3 $packages || status=1
@@ -90,7 +90,13 @@ step_race() {
 step_race_slow() { go_test_race -timeout 90m -run "$slow_races" "${mixed[@]}"; }
 
 # Tests of real processes mostly wait, so more of them run at a time than there are cores.
-step_integration_all() { go_test -parallel 8 ./integration "$@"; }
+# The arguments are for the tests of programs.
+step_integration_all() {
+	local status=0
+	go_test -p 1 -parallel 8 ./integration/agent ./integration/failover || status=1
+	go_test -parallel 8 ./integration/programs "$@" || status=1
+	return "$status"
+}
 
 # This step leaves out the repetitions that keep a core busy for half a minute or more.
 step_integration() {
@@ -181,7 +187,7 @@ step_arm() {
 		[[ -z $qemu ]] || have "$qemu" || continue
 		echo "$target on ${cpu:-this machine}"
 		EDGERAFT_TEST_BINARY=$PWD/$binary EDGERAFT_TEST_RUNNER=$qemu QEMU_CPU=$cpu \
-			go_test_only ThreeDevicesConfigured ./integration || status=1
+			go_test_only ThreeDevicesConfigured ./integration/agent || status=1
 	done
 	if have qemu-arm-static; then
 		for cpu in arm1176 cortex-a7; do # the cipher has code without and with NEON

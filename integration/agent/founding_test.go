@@ -47,8 +47,8 @@ func newStory(seed uint64) *story {
 // TestFounding starts blank devices from the same image in random order, with packet loss,
 // partitions and crashes. Exactly one cluster must be founded.
 //
-//	go test ./integration -run 'Founding$' -v -timeout 0 -foundings 200
-//	go test ./integration -run 'Founding$' -v -timeout 0 -foundings 60 -undisturbed
+//	go test ./integration/agent -run 'Founding$' -v -timeout 0 -foundings 200
+//	go test ./integration/agent -run 'Founding$' -v -timeout 0 -foundings 60 -undisturbed
 func TestFounding(t *testing.T) {
 	t.Parallel()
 	harness.NeedMulticast(t)

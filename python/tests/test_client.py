@@ -1,4 +1,4 @@
-"""Uses every call against a real agent, which integration/python_test.go kills and starts again meanwhile."""
+"""Uses every call against a real agent, which integration/programs/python_test.go kills and starts again meanwhile."""
 import asyncio
 import dataclasses
 import enum

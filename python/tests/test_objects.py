@@ -1,4 +1,4 @@
-"""Replicated objects, lists and transactions against a real agent, which integration/python_test.go starts."""
+"""Replicated objects, lists and transactions against a real agent, which integration/programs/python_test.go starts."""
 import asyncio
 import gc
 import json
