@@ -11,14 +11,14 @@ import (
 )
 
 // fenced adds the condition of ?lock= and ?token= to a command on keys, if the request has one.
-func (s *Server) fenced(ctx context.Context, req *request, command []byte) ([]byte, error) {
+func (g *gateway) fenced(ctx context.Context, req *request, command []byte) ([]byte, error) {
 	name, hasLock := req.query["lock"]
 	_, hasToken := req.query["token"]
 	ephemeral := req.flag("ephemeral")
 	if !hasLock && !hasToken && !ephemeral {
 		return command, req.invalid
 	}
-	held, err := s.storedLock(ctx, req, name)
+	held, err := g.storedLock(ctx, req, name)
 	if err != nil {
 		return nil, err
 	}
@@ -26,7 +26,7 @@ func (s *Server) fenced(ctx context.Context, req *request, command []byte) ([]by
 	if err != nil {
 		return nil, err
 	}
-	return command, s.needLevel(ctx, lock.LevelQueues)
+	return command, g.needLevel(ctx, lock.LevelQueues)
 }
 
 // heldLock reads the token of the lock or session with this name.

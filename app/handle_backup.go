@@ -26,7 +26,7 @@ func (s *Server) backup(ctx context.Context, req *request) (any, error) {
 		return nil, tooMany("another backup is being taken; try again when it is done")
 	}
 	defer release(s.backups)
-	if err := s.prepareRead(ctx, req); err != nil {
+	if err := s.cluster.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
 	h, data, err := s.Node.Backup(ctx)

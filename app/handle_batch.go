@@ -58,10 +58,10 @@ func (s *Server) proposeBatch(ctx context.Context, req *request, batch api.Batch
 	if node, ok := s.Node.(indexingNode); ok && node.NeedsIndexPerCommand() != "" {
 		return nil, tooLarge("a batch may have only one command here, because %s needs an index for each", node.NeedsIndexPerCommand())
 	}
-	if err := s.needLevel(ctx, lock.LevelBatches); err != nil {
+	if err := s.cluster.needLevel(ctx, lock.LevelBatches); err != nil {
 		return nil, err
 	}
-	applied, err := s.submit(ctx, req, kv.Batch(commands))
+	applied, err := s.cluster.submit(ctx, req, kv.Batch(commands))
 	if err != nil {
 		return nil, err
 	}

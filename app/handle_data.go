@@ -23,7 +23,7 @@ func (s *Server) getData(ctx context.Context, req *request) (any, error) {
 	if err := s.Node.Barrier(ctx); err != nil {
 		return nil, readFailure(err)
 	}
-	cluster, err := s.clusterID(ctx)
+	cluster, err := s.cluster.id(ctx)
 	if err != nil {
 		return nil, readFailure(err)
 	}
@@ -50,7 +50,7 @@ func (s *Server) showData(name, cluster string) api.DataSet {
 }
 
 func (s *Server) changeData(ctx context.Context, req *request, change api.DataChange) (any, error) {
-	cluster, err := s.clusterID(ctx)
+	cluster, err := s.cluster.id(ctx)
 	if err != nil {
 		return nil, err
 	}

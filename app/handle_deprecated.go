@@ -81,7 +81,7 @@ func (s *Server) foundOnce(ctx context.Context, req *request) (api.Setup, error)
 	first := &s.keyedInit
 	first.mu.Lock()
 	defer first.mu.Unlock()
-	cluster, err := s.clusterID(ctx)
+	cluster, err := s.cluster.id(ctx)
 	switch {
 	case err != nil:
 		return api.Setup{}, err

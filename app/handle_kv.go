@@ -13,39 +13,11 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// prepareRead waits until the state is linearizable (thesis §6.4). For a stale read it
-// waits only for the device's own log, and sets the header that says how stale the state may be.
-func (s *Server) prepareRead(ctx context.Context, req *request) error {
-	switch c := req.query["consistency"]; c {
-	case "", "linearizable":
-		if err := s.Node.Barrier(ctx); err != nil {
-			return readFailure(err)
-		}
-	case "stale":
-		if err := s.awaitReplay(ctx); err != nil {
-			return err
-		}
-		contact := "unknown"
-		if ago, ok := s.Node.LeaderContact(); ok {
-			contact = strconv.FormatInt(ago.Milliseconds(), 10)
-		}
-		req.w.Header().Set(api.HeaderLeaderContact, contact)
-		if s.hearsNoLeader() {
-			req.w.Header().Set(api.HeaderNoLeader, "true")
-		}
-	default:
-		return badRequest("consistency=%s: give stale or linearizable", c)
-	}
-	// The index is taken before the state is read, so the state is at least as new.
-	req.w.Header().Set(api.HeaderApplied, strconv.FormatUint(uint64(s.Store.Applied()), 10))
-	return nil
-}
-
 func (s *Server) get(ctx context.Context, req *request) (any, error) {
 	if err := kv.CheckKey(req.name); err != nil {
 		return nil, err
 	}
-	if err := s.prepareRead(ctx, req); err != nil {
+	if err := s.cluster.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
 	it, ok := s.Store.Lookup(req.name)
@@ -88,7 +60,7 @@ func (s *Server) list(ctx context.Context, req *request) (any, error) {
 	if given && (limit == 0 || limit > kv.MaxListItems) {
 		return nil, badRequest("limit=%d: give 1 to %d, and go on with after=KEY", limit, kv.MaxListItems)
 	}
-	if err := s.prepareRead(ctx, req); err != nil {
+	if err := s.cluster.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
 	keys := s.Store.Cursor(req.readable(prefix).After(after))
@@ -134,7 +106,7 @@ func (s *Server) changeKey(ctx context.Context, req *request, encode func(ifInde
 	if err = errors.Join(req.invalid, err); err != nil {
 		return nil, err
 	}
-	applied, result, err := s.commit(ctx, req, command)
+	applied, result, err := s.cluster.commit(ctx, req, command)
 	if err != nil {
 		return nil, err
 	}
@@ -150,37 +122,6 @@ func (s *Server) changeKey(ctx context.Context, req *request, encode func(ifInde
 			"the key %q last changed at index %d; it was not changed", req.name, result.Index)
 	}
 	return appliedAt(req, applied), nil
-}
-
-// commit proposes a command on keys. Outcomes that all such commands share are returned as errors.
-func (s *Server) commit(ctx context.Context, req *request, command []byte) (envelope.Result, kv.Result, error) {
-	command, err := s.fenced(ctx, req, command)
-	if err != nil {
-		return envelope.Result{}, kv.Result{}, err
-	}
-	applied, err := s.submit(ctx, req, command)
-	if err != nil {
-		return envelope.Result{}, kv.Result{}, err
-	}
-	result, err := kv.ParseResult(applied.Data)
-	if err != nil {
-		return envelope.Result{}, kv.Result{}, err
-	}
-	switch result.Outcome {
-	case kv.StateFull:
-		next := "delete something first"
-		if req.key != "" {
-			next += ", then try again with another Idempotency-Key"
-		}
-		return envelope.Result{}, kv.Result{}, fail(http.StatusInsufficientStorage, api.CodeStateFull,
-			"the key/value state would exceed its limit of %d bytes; nothing was changed; %s", kv.MaxStateBytes, next)
-	case kv.LockLost:
-		held, _ := req.heldLock(req.query["lock"]) // fenced has checked it
-		return envelope.Result{}, kv.Result{}, lockLost(held)
-	case kv.Malformed:
-		return envelope.Result{}, kv.Result{}, errors.New("this device could not read the command it proposed")
-	}
-	return applied, result, nil
 }
 
 func appliedAt(req *request, r envelope.Result) api.Applied {

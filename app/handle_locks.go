@@ -14,7 +14,7 @@ import (
 
 // listLocks accepts the same consistency parameter as other reads.
 func (s *Server) listLocks(ctx context.Context, req *request) (any, error) {
-	if err := s.prepareRead(ctx, req); err != nil {
+	if err := s.cluster.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
 	return nil, s.sendStatus(req, jsonType, func(out *output, status api.Status) error { return out.line(api.Locks{Locks: status.Locks}) })
@@ -50,7 +50,7 @@ func (s *Server) acquireLock(ctx context.Context, req *request) (any, error) {
 		Name: req.name, TTL: req.milliseconds("ttl", "0s"), Address: req.text("address"), Priority: priority, DataID: req.text("data"),
 		Wait: time.Duration(req.milliseconds("wait", req.timeout.String())) * time.Millisecond,
 		Last: req.query["priority"] == "last", Failed: req.query["priority"] == "failed",
-		Lease: req.milliseconds("lease", "0s"), NoLeader: s.hearsNoLeader,
+		Lease: req.milliseconds("lease", "0s"), NoLeader: s.cluster.hearsNoLeader,
 	}
 	every := req.milliseconds("every", "0s")
 	wanted.Refuse = func() error {
@@ -68,7 +68,7 @@ func (s *Server) acquireLock(ctx context.Context, req *request) (any, error) {
 	if lock.IsSession(req.name) {
 		return s.openSession(ctx, req, wanted)
 	}
-	wanted.Admit = s.lockAdmission(ctx, &s.shares.locks, req.user(), wanted.Name)
+	wanted.Admit = s.lockAdmission(ctx, &s.cluster.shares.locks, req.user(), wanted.Name)
 	if err := s.awaitUnbarred(ctx, req.name, wanted.Wait); err != nil {
 		return nil, err
 	}
@@ -107,7 +107,7 @@ func (s *Server) lockAdmission(ctx context.Context, gate *fair.Gate, user []stri
 		return l.Owner != "" || s.Node.ClusterTime() < l.Until
 	}
 	return func(take func() error) error {
-		err := s.admit(ctx, n, take)
+		err := s.cluster.admit(ctx, n, take)
 		if errors.Is(err, fair.ErrNoRoom) {
 			return fmt.Errorf("%w, and %w", lock.ErrTooMany, err)
 		}
@@ -117,7 +117,7 @@ func (s *Server) lockAdmission(ctx context.Context, gate *fair.Gate, user []stri
 
 func (s *Server) openSession(ctx context.Context, req *request, wanted lock.Request) (any, error) {
 	const subject = "session"
-	if err := s.needLevel(ctx, lock.LevelQueues); err != nil {
+	if err := s.cluster.needLevel(ctx, lock.LevelQueues); err != nil {
 		return nil, err
 	}
 	if err := lock.CheckNameOrSession(req.name); err != nil {
@@ -125,7 +125,7 @@ func (s *Server) openSession(ctx context.Context, req *request, wanted lock.Requ
 	}
 	wanted.Name = req.scopedSession(req.name)
 	wanted.Refuse = nil // a drain is for services
-	wanted.Admit = s.lockAdmission(ctx, &s.shares.sessions, req.user(), wanted.Name)
+	wanted.Admit = s.lockAdmission(ctx, &s.cluster.shares.sessions, req.user(), wanted.Name)
 	l, err := s.Locks.Acquire(ctx, wanted)
 	if !errors.Is(err, lock.ErrTooMany) {
 		s.refused.note(subject, nil, "")
@@ -149,7 +149,7 @@ func (s *Server) renewLock(ctx context.Context, req *request) (any, error) {
 	if req.flag("late") || lock.IsSession(req.name) {
 		renew = s.Locks.RenewLate
 	}
-	held, err := s.storedLock(ctx, req, req.name)
+	held, err := s.cluster.storedLock(ctx, req, req.name)
 	if err != nil {
 		return nil, err
 	}
@@ -165,7 +165,7 @@ func (s *Server) renewLock(ctx context.Context, req *request) (any, error) {
 }
 
 func (s *Server) releaseLock(ctx context.Context, req *request) (any, error) {
-	held, err := s.storedLock(ctx, req, req.name)
+	held, err := s.cluster.storedLock(ctx, req, req.name)
 	if err != nil {
 		return nil, err
 	}

@@ -77,7 +77,7 @@ func (s *Server) startOnce(ctx context.Context, req *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, result, err := s.commit(ctx, req, command)
+	_, result, err := s.cluster.commit(ctx, req, command)
 	if err == nil && result.Outcome == kv.CompareFailed {
 		err = fail(http.StatusConflict, api.CodeRanLately, "%s: it ran already", req.name)
 	}
@@ -93,6 +93,6 @@ func (s *Server) forgetStart(ctx context.Context, req request, last jobStart) er
 	}
 	req.key = ""
 	req.since = 0
-	_, _, err = s.commit(ctx, &req, command)
+	_, _, err = s.cluster.commit(ctx, &req, command)
 	return err
 }

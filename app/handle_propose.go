@@ -28,7 +28,7 @@ func (s *Server) proposeCommand(ctx context.Context, req *request, command []byt
 		}
 		encode = node.EncodeCommand
 	}
-	applied, err := s.submit(ctx, req, encode(command))
+	applied, err := s.cluster.submit(ctx, req, encode(command))
 	if err != nil {
 		return nil, err
 	}

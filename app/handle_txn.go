@@ -31,7 +31,7 @@ func (s *Server) txn(ctx context.Context, req *request, body txnBody) (any, erro
 			s.askedPuts.note(op.Key, s.Store.Applied())
 		}
 	}
-	applied, result, err := s.commit(ctx, req, command)
+	applied, result, err := s.cluster.commit(ctx, req, command)
 	if err != nil {
 		return nil, err
 	}

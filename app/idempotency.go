@@ -45,17 +45,17 @@ func (req *request) readKey(e endpoint) error {
 
 // submit commits a command of the key/value state. With an idempotency key it takes
 // effect once.
-func (s *Server) submit(ctx context.Context, req *request, data []byte) (envelope.Result, error) {
-	return s.submitVariant(ctx, req, data, nil)
+func (g *gateway) submit(ctx context.Context, req *request, data []byte) (envelope.Result, error) {
+	return g.submitVariant(ctx, req, data, nil)
 }
 
 // submitVariant is submit for a command whose repetitions may share only an essence.
-func (s *Server) submitVariant(ctx context.Context, req *request, data, essence []byte) (envelope.Result, error) {
+func (g *gateway) submitVariant(ctx context.Context, req *request, data, essence []byte) (envelope.Result, error) {
 	command, err := envelope.Variant(req.key, req.since, data, essence)
 	if err != nil {
 		return envelope.Result{}, err
 	}
-	r, err := s.proposeKeyed(ctx, req, command)
+	r, err := g.proposeKeyed(ctx, req, command)
 	if err != nil {
 		return envelope.Result{}, err
 	}
@@ -68,11 +68,16 @@ func (s *Server) submitVariant(ctx context.Context, req *request, data, essence 
 // keyedNode is a Node that shows its table of idempotency keys.
 type keyedNode interface{ KeyTable() *envelope.App }
 
+func (g *gateway) knowsKey(key string) bool {
+	node, showsKeys := g.Node.(keyedNode)
+	return showsKeys && node.KeyTable().Knows(key)
+}
+
 // proposeKeyed admits the key of a request. One with since needs no share, because it may be forgotten at any time.
-func (s *Server) proposeKeyed(ctx context.Context, req *request, command []byte) (envelope.Result, error) {
-	propose := func() (envelope.Result, error) { return s.Node.Propose(ctx, command) }
+func (g *gateway) proposeKeyed(ctx context.Context, req *request, command []byte) (envelope.Result, error) {
+	propose := func() (envelope.Result, error) { return g.Node.Propose(ctx, command) }
 	if req.key != "" && req.since == 0 {
-		return s.admitKey(ctx, req.writer(), req.key, propose)
+		return g.admitKey(ctx, req.writer(), req.key, propose)
 	}
 	return propose()
 }
@@ -80,37 +85,39 @@ func (s *Server) proposeKeyed(ctx context.Context, req *request, command []byte)
 // AdmitOwnKey calls propose, unless the program that contains this agent has had its share of the idempotency keys.
 // An empty key needs no room.
 func (s *Server) AdmitOwnKey(ctx context.Context, key string, propose func() (envelope.Result, error)) (envelope.Result, error) {
-	return s.admitKey(ctx, []string{"the agent's program"}, key, propose)
+	return s.cluster.admitKey(ctx, []string{"the agent's program"}, key, propose)
 }
 
 // admitKey admits a command whose key must be kept for an hour.
-func (s *Server) admitKey(ctx context.Context, user []string, key string, propose func() (envelope.Result, error)) (r envelope.Result, err error) {
-	node, showsKeys := s.Node.(keyedNode)
+func (g *gateway) admitKey(ctx context.Context, user []string, key string, propose func() (envelope.Result, error)) (r envelope.Result, err error) {
+	node, showsKeys := g.Node.(keyedNode)
 	if !showsKeys || key == "" {
 		return propose()
 	}
 	table := node.KeyTable()
-	n := need{gate: &s.shares.keys, user: user, cost: 1, until: s.Node.ClusterTime() + envelope.KeepAtLeast}
+	n := need{gate: &g.shares.keys, user: user, cost: 1, until: g.Node.ClusterTime() + envelope.KeepAtLeast}
 	n.exists = func() bool { return table.Knows(key) }
 	n.room = func() (free, held int) {
-		free, _ = table.Room(s.Node.ClusterTime())
+		free, _ = table.Room(g.Node.ClusterTime())
 		return free, 0
 	}
-	err = s.admit(ctx, n, func() (err error) {
+	err = g.admit(ctx, n, func() (err error) {
 		r, err = propose()
 		return err
 	})
 	if !errors.Is(err, fair.ErrNoRoom) {
 		return r, err
 	}
-	now := s.Node.ClusterTime()
+	now := g.Node.ClusterTime()
 	_, wait := table.Room(now)
-	s.shares.keysRefusedUntil.Store(uint64(now + wait))
+	g.shares.keysRefusedUntil.Store(uint64(now + wait))
 	return envelope.Result{Status: envelope.TooManyKeys, RetryAfter: wait}, nil
 }
 
 // KeysRefusedUntil returns the cluster time at which the program that was last refused an idempotency key may find room.
-func (s *Server) KeysRefusedUntil() raft.Time { return raft.Time(s.shares.keysRefusedUntil.Load()) }
+func (s *Server) KeysRefusedUntil() raft.Time {
+	return raft.Time(s.cluster.shares.keysRefusedUntil.Load())
+}
 
 // refusal returns the error for a command that had no effect, and nil for an applied command.
 func refusal(r envelope.Result) error {

@@ -98,6 +98,6 @@ func (s *Server) shortenStart(ctx context.Context, it kv.Item) error {
 	if err != nil {
 		return fmt.Errorf("encode the change of %s: %w", it.Key, err)
 	}
-	_, err = s.submitOwn(ctx, command)
+	_, err = s.cluster.submitOwn(ctx, command)
 	return err
 }

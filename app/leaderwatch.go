@@ -24,7 +24,7 @@ type leaderNews struct {
 
 // watchLeader reports when a leader has confirmed the state, when the device has lost its leader, and
 // so on in turn, until ctx ends. While a leader is heard it sends nothing over the network.
-func (s *Server) watchLeader(ctx context.Context) <-chan leaderNews {
+func (g *gateway) watchLeader(ctx context.Context) <-chan leaderNews {
 	news := make(chan leaderNews)
 	tell := func(n leaderNews) bool {
 		select {
@@ -36,16 +36,16 @@ func (s *Server) watchLeader(ctx context.Context) <-chan leaderNews {
 	}
 	go func() {
 		for began, lost := time.Now(), false; ctx.Err() == nil; {
-			err := s.confirm(ctx)
+			err := g.confirm(ctx)
 			switch {
 			case err == nil:
-				if lost = tell(leaderNews{confirmed: true}) && s.awaitSilence(ctx) && tell(leaderNews{}); !lost {
+				if lost = tell(leaderNews{confirmed: true}) && g.awaitSilence(ctx) && tell(leaderNews{}); !lost {
 					return
 				}
 			case errors.Is(err, raft.ErrRemoved):
 				tell(leaderNews{err: err})
 				return
-			case !lost && time.Since(began) >= s.LeaderSilence:
+			case !lost && time.Since(began) >= g.LeaderSilence:
 				lost = tell(leaderNews{})
 			default:
 				clock.Sleep(ctx, barrierPause)
@@ -56,43 +56,29 @@ func (s *Server) watchLeader(ctx context.Context) <-chan leaderNews {
 }
 
 // hearsNoLeader is also true from the start of the agent until it has heard one.
-func (s *Server) hearsNoLeader() bool {
-	ago, heard := s.Node.LeaderContact()
-	return !heard || ago >= s.LeaderSilence
+func (g *gateway) hearsNoLeader() bool {
+	ago, heard := g.Node.LeaderContact()
+	return !heard || ago >= g.LeaderSilence
 }
 
-func (s *Server) confirm(ctx context.Context) error {
+func (g *gateway) confirm(ctx context.Context) error {
 	// A device that is catching up needs longer for a read than it takes to notice a lost leader.
-	patience := s.LeaderSilence
-	if !s.hearsNoLeader() {
+	patience := g.LeaderSilence
+	if !g.hearsNoLeader() {
 		patience = max(patience, callTimeout)
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	return s.Node.Barrier(ctx)
+	return g.Node.Barrier(ctx)
 }
 
 // awaitSilence waits until no leader has been heard for LeaderSilence. It returns false if ctx ends first.
-func (s *Server) awaitSilence(ctx context.Context) bool {
-	for wait := s.LeaderSilence; clock.Sleep(ctx, wait); {
-		ago, _ := s.Node.LeaderContact()
-		if wait = s.LeaderSilence - ago; wait <= 0 {
+func (g *gateway) awaitSilence(ctx context.Context) bool {
+	for wait := g.LeaderSilence; clock.Sleep(ctx, wait); {
+		ago, _ := g.Node.LeaderContact()
+		if wait = g.LeaderSilence - ago; wait <= 0 {
 			return true
 		}
 	}
 	return false
-}
-
-// clusterID returns the ID of this device's cluster, or "" while it has none. A device that changes its
-// cluster gets a new Server.
-func (s *Server) clusterID(ctx context.Context) (string, error) {
-	if id := s.cluster.Load(); id != nil {
-		return *id, nil
-	}
-	status, err := s.Node.Status(ctx)
-	id := status.Cluster.ID
-	if id != "" {
-		s.cluster.Store(&id)
-	}
-	return id, err
 }

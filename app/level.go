@@ -30,18 +30,18 @@ type leveledNode interface {
 }
 
 // useLevel returns nil once commands of this level may be proposed.
-func (s *Server) useLevel(ctx context.Context, level int) error {
-	if node, ok := s.Node.(leveledNode); ok {
+func (g *gateway) useLevel(ctx context.Context, level int) error {
+	if node, ok := g.Node.(leveledNode); ok {
 		return readFailure(node.UseLevel(ctx, level)) // the caller's own change has not begun
 	}
 	return fmt.Errorf("%w: this agent cannot ask the members for their versions", ErrUpgradeNeeded)
 }
 
 // needLevel is useLevel for a call that fails without the level.
-func (s *Server) needLevel(ctx context.Context, level int) error {
-	err := s.useLevel(ctx, level)
+func (g *gateway) needLevel(ctx context.Context, level int) error {
+	err := g.useLevel(ctx, level)
 	if err == nil || errors.Is(err, ErrUpgradeNeeded) {
-		s.refused.note(fmt.Sprint("level ", level), err, "edgeraft members list")
+		g.refused.note(fmt.Sprint("level ", level), err, "edgeraft members list")
 	}
 	return err
 }
@@ -49,14 +49,14 @@ func (s *Server) needLevel(ctx context.Context, level int) error {
 // keepCommandsOnDemand has snapshots include the newest commands, once a program has read commands. Earlier releases
 // cannot read such snapshots, so a cluster without such a program stays free to go back.
 func (s *Server) keepCommandsOnDemand(ctx context.Context) {
-	s.raiseOnDemand(ctx, lock.LevelQueues, s.commandsRead, func() {})
+	s.cluster.raiseOnDemand(ctx, lock.LevelQueues, s.commandsRead, func() {})
 }
 
 // upgradeQueuesOnDemand raises the level once a program has used a queue, step by step as all members know each level.
 // Until then queues go by the rules that all members have.
 func (s *Server) upgradeQueuesOnDemand(ctx context.Context) {
-	s.raiseOnDemand(ctx, lock.LevelWorkers, s.workers.used, func() {})
-	s.raiseOnDemand(ctx, lock.LevelBatches, always, s.workers.endFirstTry)
+	s.cluster.raiseOnDemand(ctx, lock.LevelWorkers, s.workers.used, func() {})
+	s.cluster.raiseOnDemand(ctx, lock.LevelBatches, always, s.workers.endFirstTry)
 }
 
 // wantQueueRules lets the first calls on queues wait a moment for the newest rules.
@@ -74,36 +74,36 @@ func (s *Server) wantQueueRules(ctx context.Context) {
 }
 
 // raiseOnDemand tries to raise the level from the first demand on, and calls tried after each try.
-func (s *Server) raiseOnDemand(ctx context.Context, level int, demand <-chan struct{}, tried func()) {
+func (g *gateway) raiseOnDemand(ctx context.Context, level int, demand <-chan struct{}, tried func()) {
 	select {
 	case <-demand:
 	case <-ctx.Done():
 		return
 	}
 	for {
-		wasShort := s.lacksMember(ctx)
+		wasShort := g.lacksMember(ctx)
 		try, cancel := context.WithTimeout(ctx, callTimeout)
-		err := s.useLevel(try, level)
+		err := g.useLevel(try, level)
 		cancel()
 		tried()
 		if err == nil {
-			s.refused.note(fmt.Sprint("level ", level), nil, "")
+			g.refused.note(fmt.Sprint("level ", level), nil, "")
 			return
 		}
 		wait := callTimeout
 		if errors.Is(err, ErrUpgradeNeeded) {
 			wait = levelRetry
 		}
-		if !s.pauseUntilReturn(ctx, wait, wasShort) {
+		if !g.pauseUntilReturn(ctx, wait, wasShort) {
 			return
 		}
 	}
 }
 
 // pauseUntilReturn ends early when the last absent member is back. It returns false if ctx has ended.
-func (s *Server) pauseUntilReturn(ctx context.Context, wait time.Duration, wasShort bool) bool {
+func (g *gateway) pauseUntilReturn(ctx context.Context, wait time.Duration, wasShort bool) bool {
 	for ; wait > 0; wait -= returnPoll {
-		isShort := s.lacksMember(ctx)
+		isShort := g.lacksMember(ctx)
 		if wasShort && !isShort {
 			break
 		}
@@ -116,7 +116,7 @@ func (s *Server) pauseUntilReturn(ctx context.Context, wait time.Duration, wasSh
 }
 
 // lacksMember goes by what this device has heard, and sends nothing.
-func (s *Server) lacksMember(ctx context.Context) bool {
-	status, err := s.Node.Status(ctx)
+func (g *gateway) lacksMember(ctx context.Context) bool {
+	status, err := g.Node.Status(ctx)
 	return err != nil || slices.ContainsFunc(status.Members, func(m api.Member) bool { return m.State != api.MemberAlive })
 }

@@ -53,10 +53,10 @@ func TestLevelIsTriedWhenAMemberReturns(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := &shortHanded{}
-		s := &Server{Config: Config{Node: n, LeaderSilence: usualSilence}}
+		cluster := newGateway(&Config{Node: n, LeaderSilence: usualSilence}, new(lastRefusal))
 		demand := make(chan struct{})
 		close(demand)
-		go s.raiseOnDemand(t.Context(), lock.LevelWorkers, demand, func() {})
+		go cluster.raiseOnDemand(t.Context(), lock.LevelWorkers, demand, func() {})
 		time.Sleep(levelRetry / 2)
 		n.back.Store(true)
 		time.Sleep(usualSilence)

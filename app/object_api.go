@@ -50,10 +50,10 @@ func onObject(serve handler) handler {
 }
 
 func (s *Server) listObjects(ctx context.Context, req *request) (any, error) {
-	if err := s.prepareRead(ctx, req); err != nil {
+	if err := s.cluster.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
-	cluster, err := s.clusterID(ctx)
+	cluster, err := s.cluster.id(ctx)
 	return lazy(func() (any, error) { return s.visibleObjects(req, cluster), nil }), err
 }
 
@@ -70,14 +70,14 @@ func (s *Server) visibleObjects(req *request, cluster string) api.Objects {
 }
 
 func (s *Server) getObject(ctx context.Context, req *request) (any, error) {
-	if err := s.prepareRead(ctx, req); err != nil {
+	if err := s.cluster.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
 	return s.showObject(ctx, req.name)
 }
 
 func (s *Server) showObject(ctx context.Context, name string) (any, error) {
-	cluster, err := s.clusterID(ctx)
+	cluster, err := s.cluster.id(ctx)
 	return lazy(func() (any, error) {
 		o, ok, _ := s.Objects.State.Get(name)
 		if !ok {
@@ -106,7 +106,7 @@ func (s *Server) openObject(ctx context.Context, req *request) (any, error) {
 	if len(encoding) > object.MaxNameBytes {
 		return nil, badRequest("encoding has %d bytes; give at most %d", len(encoding), object.MaxNameBytes)
 	}
-	if err := s.prepareRead(ctx, req); err != nil {
+	if err := s.cluster.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
 	s.storeHeld(ctx, req.name) // the program may have other code than the one that has just ended
@@ -130,7 +130,7 @@ func (s *Server) openObject(ctx context.Context, req *request) (any, error) {
 func (s *Server) commitOpen(ctx context.Context, req *request, command []byte) error {
 	name := req.name
 	grant := req.grant()
-	n := need{gate: &s.shares.objects, user: req.user(), cost: 1, grows: true}
+	n := need{gate: &s.cluster.shares.objects, user: req.user(), cost: 1, grows: true}
 	n.room = func() (free, held int) {
 		all := s.Objects.State.List()
 		granted := only(all, func(o object.Object) bool { return grant != nil && grant.Allows(access.Object, o.Name) })
@@ -140,7 +140,7 @@ func (s *Server) commitOpen(ctx context.Context, req *request, command []byte) e
 		_, exists, _ := s.Objects.State.Get(name)
 		return exists
 	}
-	err := s.admit(ctx, n, func() error {
+	err := s.cluster.admit(ctx, n, func() error {
 		_, _, err := s.changeObject(ctx, name, command, s.submitterFor(req))
 		return err
 	})
@@ -176,7 +176,7 @@ func (s *Server) changeExisting(ctx context.Context, req *request, command []byt
 	if _, err := s.findObject(ctx, req.name, anyAge); err != nil {
 		return api.Appended{}, err
 	}
-	cluster, err := s.clusterID(ctx)
+	cluster, err := s.cluster.id(ctx)
 	if err != nil {
 		return api.Appended{}, err
 	}
@@ -207,7 +207,7 @@ type submitter func(ctx context.Context, command []byte) (envelope.Result, error
 // submitterFor returns the submitter of the commands that a request asks for.
 func (s *Server) submitterFor(req *request) submitter {
 	return func(ctx context.Context, command []byte) (envelope.Result, error) {
-		applied, err := s.submit(ctx, req, command)
+		applied, err := s.cluster.submit(ctx, req, command)
 		if err == nil {
 			appliedAt(req, applied)
 		}

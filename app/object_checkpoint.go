@@ -26,7 +26,7 @@ func (s *Server) findPosition(ctx context.Context, req *request) (o object.Objec
 	if err != nil {
 		return o, at, err
 	}
-	cluster, err := s.clusterID(ctx)
+	cluster, err := s.cluster.id(ctx)
 	switch {
 	case err != nil:
 	case at.Lineage != object.Lineage(cluster, o.Born):

@@ -70,10 +70,10 @@ func errHandoverClosed() error {
 
 // listWriters reads the records before the object, so that no seal is ahead of the commands.
 func (s *Server) listWriters(ctx context.Context, req *request) (any, error) {
-	if err := s.prepareRead(ctx, req); err != nil {
+	if err := s.cluster.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
-	cluster, err := s.clusterID(ctx)
+	cluster, err := s.cluster.id(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +108,7 @@ func (s *Server) want(ctx context.Context, req *request) (any, error) {
 		return nil, err
 	}
 	// Streams do not watch keys. This command changes nothing, and wakes them on all devices.
-	if _, _, err := s.changeObject(ctx, o.Name, object.Open(o.Name, o.Version, ""), s.submitOwn); err != nil {
+	if _, _, err := s.changeObject(ctx, o.Name, object.Open(o.Name, o.Version, ""), s.cluster.submitOwn); err != nil {
 		return nil, err
 	}
 	return s.showObject(ctx, o.Name)

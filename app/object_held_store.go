@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/object"
 )
 
@@ -111,7 +110,7 @@ func (s *Server) storeUnlessCovered(ctx context.Context, o *object.Object, state
 		if upload.CoveredBy(*o) {
 			return nil
 		}
-		return s.uploadCheckpoint(ctx, o.Name, state.at.Number, upload, s.submitOwn)
+		return s.uploadCheckpoint(ctx, o.Name, state.at.Number, upload, s.cluster.submitOwn)
 	}
 	if o.Checkpoint.Number >= state.at.Number {
 		return nil
@@ -119,15 +118,6 @@ func (s *Server) storeUnlessCovered(ctx context.Context, o *object.Object, state
 	if state.kind == heldSeal {
 		return s.storeSeal(ctx, o, state, ends)
 	}
-	_, _, err := s.changeObject(ctx, o.Name, object.Append(o.Name, 0, state.data), s.submitOwn)
+	_, _, err := s.changeObject(ctx, o.Name, object.Append(o.Name, 0, state.data), s.cluster.submitOwn)
 	return err
-}
-
-// submitOwn commits a command of the agent itself, which may be repeated.
-func (s *Server) submitOwn(ctx context.Context, data []byte) (envelope.Result, error) {
-	command, err := envelope.Command("", 0, data)
-	if err != nil {
-		return envelope.Result{}, err
-	}
-	return s.Node.Propose(ctx, command)
 }

@@ -59,7 +59,7 @@ func (s *Server) storeReport(ctx context.Context, req *request, prefix string, i
 	if err != nil {
 		return nil, fmt.Errorf("encode the report: %w", err)
 	}
-	if _, _, err := s.commit(ctx, req, command); err != nil {
+	if _, _, err := s.cluster.commit(ctx, req, command); err != nil {
 		return nil, err
 	}
 	return s.showObject(ctx, req.name)
@@ -73,7 +73,7 @@ func (s *Server) clearStopped(ctx context.Context, req *request) (any, error) {
 	if req.invalid != nil {
 		return nil, req.invalid
 	}
-	if err := s.prepareRead(ctx, req); err != nil {
+	if err := s.cluster.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
 	for _, prefix := range prefixes {
@@ -90,7 +90,7 @@ func (s *Server) deleteKeys(ctx context.Context, prefix string) error {
 		if err != nil {
 			return fmt.Errorf("encode the deletion of %s: %w", item.Key, err)
 		}
-		if _, err := s.submitOwn(ctx, command); err != nil {
+		if _, err := s.cluster.submitOwn(ctx, command); err != nil {
 			return err
 		}
 	}

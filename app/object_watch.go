@@ -41,7 +41,7 @@ func (s *Server) followObject(ctx context.Context, req *request) (any, error) {
 		return nil, badRequest("this call sends lines of JSON, and no server-sent events")
 	}
 	if c := req.query["consistency"]; c != "" && c != "linearizable" {
-		if err := s.prepareRead(ctx, req); err != nil {
+		if err := s.cluster.prepareRead(ctx, req); err != nil {
 			return nil, err
 		}
 		w.stale = true
@@ -55,7 +55,7 @@ func (s *Server) followObject(ctx context.Context, req *request) (any, error) {
 
 func (w *objectWatcher) run(ctx context.Context) error {
 	s := w.server
-	news := s.watchLeader(ctx)
+	news := s.cluster.watchLeader(ctx)
 	tellLost := func() error { return w.sendLine(&api.ObjectEvent{Kind: api.KindNoLeader, Number: w.at.Number}) }
 	// Before a leader has confirmed it, this device may have an older state than the caller.
 	if !w.stale {
@@ -63,7 +63,7 @@ func (w *objectWatcher) run(ctx context.Context) error {
 			return err
 		}
 	}
-	cluster, err := s.clusterID(ctx)
+	cluster, err := s.cluster.id(ctx)
 	if err != nil {
 		return err
 	}

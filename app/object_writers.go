@@ -147,7 +147,7 @@ func (s *Server) changeHidden(ctx context.Context, steps ...kv.Operation) error 
 	if err != nil {
 		return fmt.Errorf("encode the change of %s: %w", steps[0].Key, err)
 	}
-	applied, err := s.submitOwn(ctx, command)
+	applied, err := s.cluster.submitOwn(ctx, command)
 	if err != nil {
 		return err
 	}

@@ -75,7 +75,7 @@ func (s *Server) listQueues(ctx context.Context, req *request) (any, error) {
 	if s.Queues == nil {
 		return nil, errNoQueues
 	}
-	if err := s.prepareRead(ctx, req); err != nil {
+	if err := s.cluster.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
 	return lazy(func() (any, error) {
@@ -98,7 +98,7 @@ func (s *Server) listJobs(ctx context.Context, req *request) (any, error) {
 	if limit == 0 || limit > kv.MaxListItems {
 		return nil, badRequest("limit=%d: give 1 to %d, and go on with after=ID", limit, kv.MaxListItems)
 	}
-	if err := s.prepareRead(ctx, req); err != nil {
+	if err := s.cluster.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
 	return lazy(func() (any, error) { return s.describeJobs(s.Queues.List(req.name, state, after, int(limit))), nil }), nil
@@ -166,7 +166,7 @@ func (s *Server) protectDeadlines(ctx context.Context, name string) error {
 	if !s.Queues.HasFailedWithDeadline(name) {
 		return nil
 	}
-	if err := s.useLevel(ctx, lock.LevelBatches); err != nil {
+	if err := s.cluster.useLevel(ctx, lock.LevelBatches); err != nil {
 		return fmt.Errorf("a retry of all failed jobs would also run those that are too late, so retry them by their IDs: %w", err)
 	}
 	return nil
@@ -198,7 +198,7 @@ func (s *Server) changeInBatches(ctx context.Context, req request, c queue.Comma
 // changeQueue commits a command for the queue of the request. Each outcome but OK is an error.
 func (s *Server) changeQueue(ctx context.Context, req *request, c queue.Command) (queue.Result, error) {
 	c.Queue = req.name
-	if err := s.needLevel(ctx, c.Level()); err != nil {
+	if err := s.cluster.needLevel(ctx, c.Level()); err != nil {
 		return queue.Result{}, err
 	}
 	s.wantQueueRules(ctx)
@@ -206,7 +206,7 @@ func (s *Server) changeQueue(ctx context.Context, req *request, c queue.Command)
 	if err != nil {
 		return queue.Result{}, err
 	}
-	applied, err := s.submitVariant(ctx, req, command, c.Essence())
+	applied, err := s.cluster.submitVariant(ctx, req, command, c.Essence())
 	if err != nil {
 		return queue.Result{}, err
 	}

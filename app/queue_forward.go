@@ -77,7 +77,7 @@ func (s *Server) closeOutbox() {
 // round gives each line one proposal, so that none holds up another. It reports whether any has moved.
 func (f *forwarder) round(ctx context.Context, lines []outbox.Line) (moved bool) {
 	reading, cancel := context.WithTimeout(ctx, callTimeout) // the patience of confirm grows with the heartbeat
-	unconfirmed := f.confirm(reading)                        // a plan needs the keys that the cluster has now
+	unconfirmed := f.cluster.confirm(reading)                // a plan needs the keys that the cluster has now
 	cancel()
 	f.refusedAt = f.Store.Applied()
 	f.refusedUntil = time.Now().Add(refusedPause)
@@ -119,7 +119,7 @@ func (f *forwarder) forward(ctx context.Context, line outbox.Line, attempts *out
 		return err
 	}
 	f.wantQueueRules(ctx)
-	plan := attempts.Plan(front, f.knowsKey, f.Locks.State().Level() >= lock.LevelWorkers)
+	plan := attempts.Plan(front, f.cluster.knowsKey, f.Locks.State().Level() >= lock.LevelWorkers)
 	result, err := f.proposePlan(ctx, line, plan)
 	switch {
 	case err == nil && plan.Batch:
@@ -137,11 +137,6 @@ func (f *forwarder) forward(ctx context.Context, line outbox.Line, attempts *out
 	return nil
 }
 
-func (s *Server) knowsKey(key string) bool {
-	node, showsKeys := s.Node.(keyedNode)
-	return showsKeys && node.KeyTable().Knows(key)
-}
-
 // proposePlan has an Outcome in its result only if the cluster has decided. It proposes nothing that is sure to be
 // refused, so jobs that wait for room cost no writes.
 func (f *forwarder) proposePlan(ctx context.Context, line outbox.Line, plan outbox.Proposal) (result queue.Result, err error) {
@@ -157,7 +152,7 @@ func (f *forwarder) proposePlan(ctx context.Context, line outbox.Line, plan outb
 		return result, fmt.Errorf("%w: a batch, or a job with a time or an order, waits until all members run and are upgraded; see edgeraft members list", ErrUpgradeNeeded)
 	}
 	c := puts[0]
-	if err := f.useLevel(ctx, c.Level()); err != nil { // changeQueue would report that a program was refused
+	if err := f.cluster.useLevel(ctx, c.Level()); err != nil { // changeQueue would report that a program was refused
 		return result, err
 	}
 	if plan.Known {

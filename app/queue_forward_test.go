@@ -115,7 +115,7 @@ func TestTheReturnOfAMemberIsSeenSoon(t *testing.T) {
 			m.status.Members = nil
 		})
 		began := time.Now()
-		m.forwarder.pauseUntilReturn(m.t.Context(), levelRetry, true)
+		m.forwarder.cluster.pauseUntilReturn(m.t.Context(), levelRetry, true)
 		if got := time.Since(began); got > 3*time.Second {
 			m.t.Errorf("the next try to raise the level came after %v", got)
 		}

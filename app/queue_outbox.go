@@ -97,15 +97,15 @@ func (s *Server) putViaOutbox(ctx context.Context, req *request, put queue.Comma
 
 // mayGoDirectly reports whether the cluster can take a job now, and the job would overtake no other.
 func (s *Server) mayGoDirectly(ctx context.Context, put queue.Command) bool {
-	if !s.hearsLeader() || !s.outbox.AwaitEmpty(ctx, put.Queue) {
+	if s.cluster.hearsNoLeader() || !s.outbox.AwaitEmpty(ctx, put.Queue) {
 		return false
 	}
-	return s.useLevel(ctx, put.Level()) == nil
+	return s.cluster.useLevel(ctx, put.Level()) == nil
 }
 
 // lacksBatches goes by the state of this device, and asks no member.
 func (s *Server) lacksBatches(ctx context.Context) bool {
-	return s.awaitReplay(ctx) == nil && s.Locks.State().Level() < lock.LevelBatches
+	return s.cluster.awaitReplay(ctx) == nil && s.Locks.State().Level() < lock.LevelBatches
 }
 
 // keepSingly keeps a batch as single jobs. As a whole it would hold up its queue until all members are upgraded, and
@@ -143,11 +143,6 @@ func (s *Server) keepInOutbox(put outbox.Put) error {
 		return fmt.Errorf("%w, and the outbox cannot keep the job: %v", raft.ErrOutcomeUnknown, err)
 	}
 	return outboxFailure(err)
-}
-
-func (s *Server) hearsLeader() bool {
-	ago, heard := s.Node.LeaderContact()
-	return heard && ago < s.LeaderSilence
 }
 
 // keySince makes a key one that the cluster may forget, and then takes as new. So the outbox needs no share of the

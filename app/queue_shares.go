@@ -44,18 +44,18 @@ var errNoBytes = errors.New("the queue has had its share of the space")
 // for the former, and errNoBytes for the latter.
 func (s *Server) admitJob(ctx context.Context, user []string, put queue.Command, propose func() error) error {
 	name := put.Queue
-	place := need{gate: &s.shares.queues, user: user, cost: 1, name: name, grows: true}
+	place := need{gate: &s.cluster.shares.queues, user: user, cost: 1, name: name, grows: true}
 	place.room = func() (free, held int) { return s.Queues.Room(name).Queues, 0 }
 	place.exists = func() bool { return s.Queues.Room(name).Held > 0 }
 
-	space := need{gate: &s.shares.jobBytes, user: []string{name}, cost: put.Cost()}
+	space := need{gate: &s.cluster.shares.jobBytes, user: []string{name}, cost: put.Cost()}
 	space.exists = func() bool { return false }
 	space.room = func() (free, held int) {
 		room := s.Queues.Room(name)
 		return room.Bytes, room.Held
 	}
-	return s.admit(ctx, place, func() error {
-		err := s.admit(ctx, space, propose)
+	return s.cluster.admit(ctx, place, func() error {
+		err := s.cluster.admit(ctx, space, propose)
 		if errors.Is(err, fair.ErrNoRoom) {
 			return errNoBytes
 		}

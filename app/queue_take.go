@@ -43,7 +43,7 @@ func (req *request) batchSize() int {
 func (s *Server) takeJob(ctx context.Context, req *request) (any, error) {
 	wait := req.wait()
 	size := req.batchSize()
-	held, err := s.storedLock(ctx, req, req.query["lock"])
+	held, err := s.cluster.storedLock(ctx, req, req.query["lock"])
 	if err != nil {
 		return nil, err
 	}

@@ -98,7 +98,7 @@ func (s *Server) proposeForQueues(ctx context.Context, commands []queue.Command)
 		if err != nil {
 			return err
 		}
-		if _, err := s.submitOwn(ctx, command); err != nil {
+		if _, err := s.cluster.submitOwn(ctx, command); err != nil {
 			return err
 		}
 	}

@@ -50,7 +50,7 @@ func (r *restorer) run(body io.Reader) (restored api.Restored, err error) {
 	}
 	ctx, cancel := r.req.context()
 	defer cancel()
-	cluster, err := r.server.clusterID(ctx)
+	cluster, err := r.server.cluster.id(ctx)
 	if err != nil {
 		return restored, readFailure(err)
 	}

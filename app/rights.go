@@ -113,7 +113,7 @@ func (req *request) may(r access.Right, subject string) error {
 func (s *Server) mayUseLock(ctx context.Context, req *request, name string) error {
 	if req.grant() != nil && s.Services != nil {
 		// An agent that has just started knows no service yet.
-		if err := s.awaitReplay(ctx); err != nil {
+		if err := s.cluster.awaitReplay(ctx); err != nil {
 			return err
 		}
 		if s.Services.Catalog.Order(name).Spec != nil {

@@ -29,25 +29,25 @@ func (req *request) scopedSession(name string) string {
 
 // storedLock is heldLock with the name that the state has. Whoever knows the name and the token of a session may use it,
 // at any socket.
-func (s *Server) storedLock(ctx context.Context, req *request, name string) (lock.Held, error) {
+func (g *gateway) storedLock(ctx context.Context, req *request, name string) (lock.Held, error) {
 	held, err := req.heldLock(name)
 	if err != nil || !lock.IsSession(name) {
 		return held, err
 	}
-	if req.grant() != nil && s.storedName(held) == "" {
+	if req.grant() != nil && g.storedName(held) == "" {
 		// An agent that has just started may not know its sessions yet.
-		if err := s.Node.Barrier(ctx); err != nil {
+		if err := g.Node.Barrier(ctx); err != nil {
 			return lock.Held{}, readFailure(err)
 		}
 	}
 	// A change that is repeated after the end of its session must be the same command.
-	held.Name = cmp.Or(s.storedName(held), req.scopedSession(name))
+	held.Name = cmp.Or(g.storedName(held), req.scopedSession(name))
 	return held, nil
 }
 
 // storedName returns "" for a session that the state lacks.
-func (s *Server) storedName(session lock.Held) string {
-	for _, l := range s.Locks.State().Locks() {
+func (g *gateway) storedName(session lock.Held) string {
+	for _, l := range g.Locks.State().Locks() {
 		if l.Token != session.Token || !lock.IsSession(l.Name) {
 			continue
 		}

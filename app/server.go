@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/internal/outbox"
@@ -44,6 +43,8 @@ type Config struct {
 type Server struct {
 	Config
 
+	cluster *gateway
+
 	main     *apiSocket
 	budget   *budget
 	backups  chan struct{} // one slot
@@ -53,13 +54,11 @@ type Server struct {
 	unfinished []byte
 
 	held      *heldStates
-	shares    *shares
 	jobs      jobClock
 	workers   *workers
 	outbox    *outbox.Box // nil without Config.Outbox
 	keyedInit keyedInit
 	askedPuts askedPuts
-	cluster   atomic.Pointer[string] // its ID, once it is known
 
 	refused      lastRefusal
 	commandsRead chan struct{} // one slot, taken by the first watch of commands
@@ -75,14 +74,13 @@ func New(c Config) *Server {
 	}
 	c.LeaderSilence = cmp.Or(c.LeaderSilence, usualSilence)
 	stopping, endWatchers := context.WithCancel(context.Background())
-	return &Server{
+	s := &Server{
 		Config:      c,
 		main:        newMainSocket(),
 		budget:      newBudget(),
 		backups:     make(chan struct{}, 1),
 		restores:    make(chan struct{}, 1),
 		held:        newHeldStates(),
-		shares:      newShares(),
 		workers:     newWorkers(c.Queues),
 		outbox:      c.Outbox.open(),
 		stopping:    stopping,
@@ -90,6 +88,8 @@ func New(c Config) *Server {
 
 		commandsRead: make(chan struct{}, 1),
 	}
+	s.cluster = newGateway(&s.Config, &s.refused)
+	return s
 }
 
 // Serve answers requests on l until ctx ends. Then it closes l, ends the watchers, gives requests

@@ -67,45 +67,45 @@ type need struct {
 }
 
 // admit calls propose if there is room for the user, and otherwise returns fair.ErrNoRoom.
-func (s *Server) admit(ctx context.Context, n need, propose func() error) error {
-	if err := s.awaitReplay(ctx); err != nil {
+func (g *gateway) admit(ctx context.Context, n need, propose func() error) error {
+	if err := g.awaitReplay(ctx); err != nil {
 		return err
 	}
-	if err := s.pass(ctx, n, propose); !errors.Is(err, fair.ErrNoRoom) {
+	if err := g.pass(ctx, n, propose); !errors.Is(err, fair.ErrNoRoom) {
 		return err
 	}
 	// An old state could lack the first attempt of a repetition, or the room that has come back.
-	if err := s.Node.Barrier(ctx); err != nil {
+	if err := g.Node.Barrier(ctx); err != nil {
 		return fmt.Errorf("look for room: %v: %w", err, raft.ErrNoLeader) // nothing was proposed
 	}
-	err := s.pass(ctx, n, propose)
+	err := g.pass(ctx, n, propose)
 	higherLimitHelps := n.grows && errors.Is(err, fair.ErrNoRoom)
-	if higherLimitHelps && s.raiseLimits(ctx) {
-		return s.pass(ctx, n, propose)
+	if higherLimitHelps && g.raiseLimits(ctx) {
+		return g.pass(ctx, n, propose)
 	}
 	return err
 }
 
 // raiseLimits reports whether the reserves now lie on top of the limits. After a failure it pauses, because each
 // attempt waits some seconds for a member that is off or older.
-func (s *Server) raiseLimits(ctx context.Context) bool {
-	if uint64(s.Node.ClusterTime()) < s.shares.nextRaise.Load() {
+func (g *gateway) raiseLimits(ctx context.Context) bool {
+	if uint64(g.Node.ClusterTime()) < g.shares.nextRaise.Load() {
 		return false
 	}
-	err := s.useLevel(ctx, lock.LevelBatches)
+	err := g.useLevel(ctx, lock.LevelBatches)
 	if err != nil {
-		s.shares.nextRaise.Store(uint64(s.Node.ClusterTime()) + uint64(levelRetry.Milliseconds()))
+		g.shares.nextRaise.Store(uint64(g.Node.ClusterTime()) + uint64(levelRetry.Milliseconds()))
 	}
 	return err == nil
 }
 
 // pass decides by the state that this device has now.
-func (s *Server) pass(ctx context.Context, n need, propose func() error) error {
+func (g *gateway) pass(ctx context.Context, n need, propose func() error) error {
 	var unsureUntil raft.Time // a proposal may take effect after its caller has given up
 	var stored bool
 	claim := fair.Claim{User: n.user, Cost: n.cost, Name: n.name, Exists: n.exists, Look: n.room}
 	claim.Lasts = func() bool {
-		now := s.Node.ClusterTime()
+		now := g.Node.ClusterTime()
 		if stored && n.until != 0 { // spares each call thousands of lookups
 			return now <= n.until
 		}
@@ -115,7 +115,7 @@ func (s *Server) pass(ctx context.Context, n need, propose func() error) error {
 	err := n.gate.Pass(ctx, claim, func() error {
 		err := propose()
 		if errors.Is(err, raft.ErrOutcomeUnknown) {
-			unsureUntil = s.Node.ClusterTime() + raft.Time(callTimeout.Milliseconds())
+			unsureUntil = g.Node.ClusterTime() + raft.Time(callTimeout.Milliseconds())
 		}
 		return err
 	})

@@ -107,7 +107,7 @@ func (s *socket) putSmallKeys(n int) {
 		if err != nil {
 			s.t.Fatal(err)
 		}
-		if _, err := s.server.submitOwn(s.t.Context(), put); err != nil {
+		if _, err := s.server.cluster.submitOwn(s.t.Context(), put); err != nil {
 			s.t.Fatal(err)
 		}
 	}

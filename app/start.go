@@ -41,8 +41,8 @@ type replayingNode interface {
 }
 
 // awaitReplay holds back a stale read, which would otherwise see the device's past states.
-func (s *Server) awaitReplay(ctx context.Context) error {
-	if node, replays := s.Node.(replayingNode); replays {
+func (g *gateway) awaitReplay(ctx context.Context) error {
+	if node, replays := g.Node.(replayingNode); replays {
 		return node.AwaitReplay(ctx)
 	}
 	return nil

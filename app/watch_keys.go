@@ -63,7 +63,7 @@ func (s *Server) watch(ctx context.Context, req *request) (any, error) {
 		w.filter.keys = req.readable(w.prefix)
 	}
 	if w.stale {
-		if err := s.prepareRead(ctx, req); err != nil {
+		if err := s.cluster.prepareRead(ctx, req); err != nil {
 			return nil, err
 		}
 	}
@@ -77,7 +77,7 @@ func (w *keyWatcher) run(ctx context.Context) error {
 	leaderCtx, ignoreLeader := context.WithCancel(ctx)
 	defer ignoreLeader()
 	if waits || w.progress {
-		w.news = w.server.watchLeader(leaderCtx)
+		w.news = w.server.cluster.watchLeader(leaderCtx)
 	}
 	if waits {
 		if err := w.awaitLeader(ctx, w.news, w.tellLost); err != nil {
@@ -96,7 +96,7 @@ func (w *keyWatcher) run(ctx context.Context) error {
 
 // begin sets the first index, and sends the present keys.
 func (w *keyWatcher) begin(ctx context.Context, confirmed bool) error {
-	cluster, err := w.server.clusterID(ctx)
+	cluster, err := w.server.cluster.id(ctx)
 	if err != nil {
 		return err
 	}
