@@ -50,7 +50,7 @@ func (e *Events) now() api.ClusterEvent {
 // events streams changes of role and membership. The stream begins with the present state, so a
 // caller that needs only the state needs no other call.
 func (s *Server) events(_ context.Context, req *request) (any, error) {
-	w := &watcher{server: s, req: req, applied: s.History.newest()}
+	w := &watcher{req: req, applied: s.History.newest()}
 	from, given := req.streamStart()
 	switch {
 	case req.invalid != nil:
@@ -59,11 +59,10 @@ func (s *Server) events(_ context.Context, req *request) (any, error) {
 		return nil, badRequest("from=0: the first event is 1; leave from out to begin with the present state")
 	}
 	w.next = from
-	return nil, w.serve(w.sendEvents)
+	return nil, w.serve(func(ctx context.Context) error { return w.sendEvents(ctx, s.Events) })
 }
 
-func (w *watcher) sendEvents(ctx context.Context) error {
-	events := w.server.Events
+func (w *watcher) sendEvents(ctx context.Context, events *Events) error {
 	// A caller that is ahead has its position from before a restart of the agent.
 	if state := events.now(); w.next == 0 || w.next > state.Seq+1 {
 		w.next = state.Seq + 1

@@ -65,7 +65,7 @@ func (s *Server) storeCheckpoint(ctx context.Context, req *request) (any, error)
 		// An upload that ends with its caller would keep all other checkpoints out for object.AbandonAfter.
 		uploading, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(req.timeout, maxCallTimeout))
 		defer cancel()
-		defer context.AfterFunc(s.stopping, cancel)()
+		defer context.AfterFunc(req.stopping, cancel)()
 		if err := s.uploadCheckpoint(uploading, o.Name, at.Number, upload, s.submitterFor(req)); err != nil {
 			if failureOf(err).Code == api.CodeStateDiffers {
 				s.held.drop(o.Name, req.process()) // it has grown from the state that differs

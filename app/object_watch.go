@@ -16,6 +16,7 @@ const checkpointLine = 64 << 10
 // objectWatcher streams the history of one object.
 type objectWatcher struct {
 	*watcher
+	server *Server
 	at     object.Position
 	stale  bool   // no leader has to confirm the start
 	stored bool   // the caller knows the lines of kind stored
@@ -25,7 +26,7 @@ type objectWatcher struct {
 }
 
 func (s *Server) followObject(ctx context.Context, req *request) (any, error) {
-	w := &objectWatcher{watcher: &watcher{server: s, req: req}, at: object.Position{Lineage: req.text("lineage")}}
+	w := &objectWatcher{watcher: &watcher{req: req}, server: s, at: object.Position{Lineage: req.text("lineage")}}
 	w.stored = req.flag("stored")
 	if _, given := req.query["build"]; given {
 		w.build = req.build()

@@ -110,7 +110,7 @@ func (s *Server) watchJob(_ context.Context, req *request) (any, error) {
 		if awaited || time.Until(until) <= 0 {
 			return done{}, nil
 		}
-		if err := s.awaitChange(ctx, changed, time.Until(until)); err != nil {
+		if err := req.awaitChange(ctx, changed, time.Until(until)); err != nil {
 			return nil, err
 		}
 	}

@@ -78,7 +78,7 @@ func (s *Server) putValues(ctx context.Context, req *request, values [][]byte) (
 	}
 	result, err := s.storeJob(ctx, req, put)
 	if err == nil || s.isUnreported(req.name, result.Outcome) {
-		s.refused.note("queue "+req.name, err, whereRoomWent[result.Outcome])
+		req.refusals.note("queue "+req.name, err, whereRoomWent[result.Outcome])
 	}
 	return api.Queued{ID: result.ID}, err
 }

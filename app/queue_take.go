@@ -106,7 +106,7 @@ func (s *Server) awaitJobs(ctx context.Context, req *request, held lock.Held, si
 			mayEnlist = false
 			_, err = s.changeQueue(ctx, req, take)
 		case wait > 0:
-			err = s.awaitChange(ctx, p.Changed, wait)
+			err = req.awaitChange(ctx, p.Changed, wait)
 		case p.Ready == 0:
 			return nil, nil
 		default:
@@ -149,12 +149,12 @@ func untilClusterTime(at, now raft.Time) time.Duration {
 }
 
 // awaitChange returns nil after a change, or after the time.
-func (s *Server) awaitChange(ctx context.Context, changed <-chan struct{}, atMost time.Duration) error {
+func (req *request) awaitChange(ctx context.Context, changed <-chan struct{}, atMost time.Duration) error {
 	select {
 	case <-changed:
 	case <-time.After(atMost):
 	case <-ctx.Done():
-	case <-s.stopping.Done():
+	case <-req.stopping.Done():
 		return raft.ErrStopped
 	}
 	return readFailure(ctx.Err())

@@ -22,19 +22,21 @@ import (
 
 // request is an HTTP request with its checked parts.
 type request struct {
-	w       http.ResponseWriter
-	r       *http.Request
-	control *http.ResponseController
-	socket  *apiSocket
-	budget  *budget
-	sending sending
-	name    string            // the key, lock name or member ID from the path
-	query   map[string]string // the given query parameters of the endpoint
-	body    []byte
-	refused bool // with a body that may be unread
-	timeout time.Duration
-	key     string     // the Idempotency-Key; "" for none
-	since   raft.Index // Edgeraft-Key-Since; 0 for none
+	w        http.ResponseWriter
+	r        *http.Request
+	control  *http.ResponseController
+	socket   *apiSocket
+	budget   *budget
+	refusals *lastRefusal
+	stopping context.Context // ends when the agent stops
+	sending  sending
+	name     string            // the key, lock name or member ID from the path
+	query    map[string]string // the given query parameters of the endpoint
+	body     []byte
+	refused  bool // with a body that may be unread
+	timeout  time.Duration
+	key      string     // the Idempotency-Key; "" for none
+	since    raft.Index // Edgeraft-Key-Since; 0 for none
 	// invalid is the error of the first query parameter with an invalid value. The methods that read
 	// a parameter set it. A handler returns it before it does anything else.
 	invalid error

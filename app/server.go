@@ -170,7 +170,10 @@ func (s *Server) serveRequest(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) newRequest(w http.ResponseWriter, r *http.Request) *request {
-	return &request{w: w, r: r, control: http.NewResponseController(w), socket: s.socketOf(r), budget: s.budget}
+	return &request{
+		w: w, r: r, control: http.NewResponseController(w), socket: s.socketOf(r),
+		budget: s.budget, refusals: &s.refused, stopping: s.stopping,
+	}
 }
 
 func (s *Server) answer(req *request) error {
@@ -189,7 +192,7 @@ func (s *Server) answer(req *request) error {
 		return req.refuse(err)
 	}
 	if !e.exempt {
-		free, err := s.takeSlot(req, e.lane)
+		free, err := req.takeSlot(e.lane)
 		if err != nil {
 			return req.refuse(err)
 		}

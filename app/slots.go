@@ -27,7 +27,7 @@ var laneContents = [lanes]string{
 }
 
 // takeSlot takes a slot at the socket of the request, or returns the refusal.
-func (s *Server) takeSlot(req *request, l lane) (free func(), err error) {
+func (req *request) takeSlot(l lane) (free func(), err error) {
 	if l == waiterLane && lock.IsSession(req.name) { // nobody waits for a session
 		l = requestLane
 	}
@@ -47,7 +47,7 @@ func (s *Server) takeSlot(req *request, l lane) (free func(), err error) {
 		return nil, tooMany("%s; try again, more slowly", full)
 	}
 	err = tooMany("%s; end some, or give programs grants of their own", full)
-	s.refused.note("slots", err, "sudo edgeraft access list")
+	req.refusals.note("slots", err, "sudo edgeraft access list")
 	return nil, err
 }
 

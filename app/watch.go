@@ -13,7 +13,6 @@ import (
 
 // watcher streams changes to one caller.
 type watcher struct {
-	server  *Server
 	req     *request
 	next    uint64 // the index to read next
 	applied uint64 // the applied index of this device at the start
@@ -25,21 +24,20 @@ type watcher struct {
 // serve runs a stream until the caller disconnects or is too slow, the server stops, or run fails. An
 // error is the status of the answer, or its last line once the header is sent.
 func (w *watcher) serve(run func(context.Context) error) error {
-	s := w.server
-	free, err := s.takeSlot(w.req, streamLane)
+	free, err := w.req.takeSlot(streamLane)
 	if err != nil {
 		return err
 	}
 	defer free()
 	ctx, cancel := context.WithCancel(w.req.r.Context())
 	defer cancel()
-	defer context.AfterFunc(s.stopping, cancel)()
+	defer context.AfterFunc(w.req.stopping, cancel)()
 	w.sse = w.req.wantsSSE()
 	err = run(ctx)
 	if w.req.sending == broken || w.req.r.Context().Err() != nil {
 		return nil
 	}
-	if s.stopping.Err() != nil {
+	if w.req.stopping.Err() != nil {
 		f := fail(http.StatusServiceUnavailable, api.CodeStopping, "%v; watch again when it runs, or on another device", raft.ErrStopped)
 		f.ResumeFrom = w.next
 		err = f.retryAfter(retryNoLeaderMS)

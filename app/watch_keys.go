@@ -17,6 +17,7 @@ const largeChange = 32 << 10
 // keyWatcher streams the changes of the keys, and the commands.
 type keyWatcher struct {
 	*watcher
+	server   *Server
 	prefix   string
 	filter   filter
 	from     uint64 // 0: only new changes
@@ -36,7 +37,7 @@ type keyWatcher struct {
 // watch streams the changes from ?from= on, or the new ones. With ?current=true, the present keys come first.
 func (s *Server) watch(ctx context.Context, req *request) (any, error) {
 	w := &keyWatcher{
-		watcher: &watcher{server: s, req: req}, prefix: req.text("prefix"),
+		watcher: &watcher{req: req}, server: s, prefix: req.text("prefix"),
 		progress: req.flag("progress"), stale: req.query["consistency"] == "stale",
 	}
 	w.cluster, w.view = cutView(req.streamCluster())
