@@ -19,7 +19,7 @@ type indexingNode interface {
 func (s *Server) maxBatchBody() int { return 6*s.MaxValueBytes + 64*api.MaxBatch }
 
 // valuesOf returns the checked values of a batch. It allows one value whatever a single call allows.
-func (s *Server) valuesOf(batch api.Batch) ([][]byte, error) {
+func valuesOf(batch api.Batch, maxValueBytes int) ([][]byte, error) {
 	if len(batch.Values) == 0 {
 		return nil, badRequest(`the batch has no values; give for example {"values":[{"value":"a"},{"value":"b"}]}`)
 	}
@@ -34,10 +34,10 @@ func (s *Server) valuesOf(batch api.Batch) ([][]byte, error) {
 		}
 	}
 	size := kv.BatchBytes(values)
-	if len(values) == 1 && size > s.MaxValueBytes {
-		return nil, tooLarge("the value has %d bytes and may have %d", size, s.MaxValueBytes)
+	if len(values) == 1 && size > maxValueBytes {
+		return nil, tooLarge("the value has %d bytes and may have %d", size, maxValueBytes)
 	}
-	if limit := min(s.MaxValueBytes, kv.MaxBatchBytes); len(values) > 1 && size > limit {
+	if limit := min(maxValueBytes, kv.MaxBatchBytes); len(values) > 1 && size > limit {
 		return nil, tooLarge("the values of the batch have %d bytes together and may have %d", size, limit)
 	}
 	return values, nil
@@ -48,7 +48,7 @@ func tooLarge(format string, args ...any) error {
 }
 
 func (s *Server) proposeBatch(ctx context.Context, req *request, batch api.Batch) (any, error) {
-	commands, err := s.valuesOf(batch)
+	commands, err := valuesOf(batch, s.MaxValueBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -66,12 +66,4 @@ func (s *Server) proposeBatch(ctx context.Context, req *request, batch api.Batch
 		return nil, err
 	}
 	return appliedAt(req, applied), nil
-}
-
-func (s *Server) putBatch(ctx context.Context, req *request, batch api.Batch) (any, error) {
-	values, err := s.valuesOf(batch)
-	if err != nil {
-		return nil, err
-	}
-	return s.putValues(ctx, req, values)
 }

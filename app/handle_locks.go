@@ -154,7 +154,7 @@ func (s *Server) renewLock(ctx context.Context, req *request) (any, error) {
 		return nil, err
 	}
 	if !req.isLeaving() {
-		s.hearHolder(held)
+		s.queues.hearHolder(held)
 	}
 	l, err := renew(ctx, held)
 	if err != nil {
@@ -169,9 +169,7 @@ func (s *Server) releaseLock(ctx context.Context, req *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.Queues != nil {
-		_ = s.proposeForQueues(ctx, s.workers.Parting(held.Token)) // without it, the job gets one more attempt
-	}
+	s.queues.reportParting(ctx, held.Token)
 	if err := s.Locks.Release(ctx, held); err != nil {
 		return nil, err
 	}

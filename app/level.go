@@ -18,9 +18,6 @@ const levelRetry = time.Minute
 // returnPoll is the pause between two looks for an absent member. Jobs in the outbox may wait for its return.
 const returnPoll = 2 * time.Second
 
-// levelWait is how long a call waits for a level that it can do without.
-const levelWait = 500 * time.Millisecond
-
 // leveledNode is a Node that knows the versions of the members.
 type leveledNode interface {
 	// UseLevel raises the level of the cluster, or returns ErrUpgradeNeeded.
@@ -50,27 +47,6 @@ func (g *gateway) needLevel(ctx context.Context, level int) error {
 // cannot read such snapshots, so a cluster without such a program stays free to go back.
 func (s *Server) keepCommandsOnDemand(ctx context.Context) {
 	s.cluster.raiseOnDemand(ctx, lock.LevelQueues, s.commandsRead, func() {})
-}
-
-// upgradeQueuesOnDemand raises the level once a program has used a queue, step by step as all members know each level.
-// Until then queues go by the rules that all members have.
-func (s *Server) upgradeQueuesOnDemand(ctx context.Context) {
-	s.cluster.raiseOnDemand(ctx, lock.LevelWorkers, s.workers.used, func() {})
-	s.cluster.raiseOnDemand(ctx, lock.LevelBatches, always, s.workers.endFirstTry)
-}
-
-// wantQueueRules lets the first calls on queues wait a moment for the newest rules.
-func (s *Server) wantQueueRules(ctx context.Context) {
-	if s.Locks.State().Level() >= lock.LevelBatches {
-		return
-	}
-	acquire(s.workers.used)
-	select {
-	case <-s.workers.firstTry:
-	case <-time.After(levelWait):
-		s.workers.endFirstTry()
-	case <-ctx.Done():
-	}
 }
 
 // raiseOnDemand tries to raise the level from the first demand on, and calls tried after each try.

@@ -42,7 +42,7 @@ func TestOutboxWaitsForALevel(t *testing.T) {
 	s.hear(true)
 	s.put(inOutbox, "a")
 	s.drain()
-	if reason, _ := s.forwarder.Refusal(); reason != "" {
+	if reason, _ := s.socket.server.Refusal(); reason != "" {
 		t.Errorf("the status shows a refusal: %s", reason)
 	}
 	n.back.Store(true)

@@ -7,29 +7,46 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"sync"
 
 	"github.com/edgeraft/edgeraft/app/access"
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/internal/fair"
+	"github.com/edgeraft/edgeraft/app/internal/outbox"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/app/queue"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-var errNoQueues = fail(http.StatusNotFound, api.CodeNotFound, "this agent has no queues")
+// queueAPI serves the calls on queues, and proposes what queues need between calls. It owns this device's view of
+// its workers, the outbox, and the shares of queues and of their space. The jobs themselves are in Config.Queues.
+type queueAPI struct {
+	*Config
+	cluster *gateway
 
-// onQueue returns a handler for the queue that the path names.
-func onQueue(serve handler) handler {
-	return func(s *Server, ctx context.Context, req *request) (any, error) {
-		if s.Queues == nil {
-			return nil, errNoQueues
-		}
-		if err := queue.CheckName(req.name); err != nil {
-			return nil, err
-		}
-		return serve(s, ctx, req)
+	workers     *workers
+	outbox      *outbox.Box // nil without Config.Outbox
+	queueShares fair.Gate
+	byteShares  fair.Gate
+}
+
+func newQueueAPI(c *Config, cluster *gateway) *queueAPI {
+	return &queueAPI{
+		Config:      c,
+		cluster:     cluster,
+		workers:     newWorkers(c.Queues),
+		outbox:      c.Outbox.open(),
+		queueShares: fair.Gate{Pool: fair.Queues},
+		byteShares:  fair.Gate{Pool: fair.JobBytes},
 	}
+}
+
+// start adds the background tasks to tasks. They run until ctx ends, and closeOutbox must wait for that.
+func (q *queueAPI) start(ctx context.Context, tasks *sync.WaitGroup) {
+	tasks.Go(func() { q.upgradeOnDemand(ctx) })
+	tasks.Go(func() { q.tend(ctx) })
+	tasks.Go(func() { q.forwardOutbox(ctx) })
 }
 
 // DescribeQueues returns the queues that have jobs, without their ages.
@@ -62,8 +79,8 @@ func describeQueue(q queue.Summary, now raft.Time) api.Queue {
 	return shown
 }
 
-func (s *Server) describeJob(j queue.Job) api.Job {
-	t := s.Queues.Times(j, s.Node.ClusterTime())
+func (q *queueAPI) describeJob(j queue.Job) api.Job {
+	t := q.Queues.Times(j, q.Node.ClusterTime())
 	return api.Job{
 		Queue: j.Queue, ID: j.ID, State: j.State.String(), Bytes: api.BytesOf(j.Value),
 		Attempts: int(j.Attempts), Device: string(j.Device()), Error: j.Reason, Ordered: j.Ordered,
@@ -71,21 +88,18 @@ func (s *Server) describeJob(j queue.Job) api.Job {
 	}
 }
 
-func (s *Server) listQueues(ctx context.Context, req *request) (any, error) {
-	if s.Queues == nil {
-		return nil, errNoQueues
-	}
-	if err := s.cluster.prepareRead(ctx, req); err != nil {
+func (q *queueAPI) list(ctx context.Context, req *request) (any, error) {
+	if err := q.cluster.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
 	return lazy(func() (any, error) {
-		all := DescribeQueuesAt(s.Queues, s.Node.ClusterTime())
-		allowed := func(q api.Queue) bool { return req.allows(access.Queue, q.Name) }
+		all := DescribeQueuesAt(q.Queues, q.Node.ClusterTime())
+		allowed := func(shown api.Queue) bool { return req.allows(access.Queue, shown.Name) }
 		return api.Queues{Queues: only(all.Queues, allowed), Idle: only(all.Idle, allowed)}, nil
 	}), nil
 }
 
-func (s *Server) listJobs(ctx context.Context, req *request) (any, error) {
+func (q *queueAPI) listJobs(ctx context.Context, req *request) (any, error) {
 	state := req.jobState()
 	after, _ := req.uint("after")
 	limit, given := req.uint("limit")
@@ -98,16 +112,16 @@ func (s *Server) listJobs(ctx context.Context, req *request) (any, error) {
 	if limit == 0 || limit > kv.MaxListItems {
 		return nil, badRequest("limit=%d: give 1 to %d, and go on with after=ID", limit, kv.MaxListItems)
 	}
-	if err := s.cluster.prepareRead(ctx, req); err != nil {
+	if err := q.cluster.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
-	return lazy(func() (any, error) { return s.describeJobs(s.Queues.List(req.name, state, after, int(limit))), nil }), nil
+	return lazy(func() (any, error) { return q.describeJobs(q.Queues.List(req.name, state, after, int(limit))), nil }), nil
 }
 
-func (s *Server) describeJobs(jobs []queue.Job, more bool) api.Jobs {
+func (q *queueAPI) describeJobs(jobs []queue.Job, more bool) api.Jobs {
 	answer := api.Jobs{Jobs: []api.Job{}}
 	for _, j := range jobs {
-		answer.Jobs = append(answer.Jobs, s.describeJob(j))
+		answer.Jobs = append(answer.Jobs, q.describeJob(j))
 	}
 	if more {
 		answer.Next = jobs[len(jobs)-1].ID
@@ -126,8 +140,8 @@ func (req *request) jobState() queue.State {
 }
 
 // changeJobs returns the handler of retry or drop.
-func changeJobs(kind queue.Kind) handler {
-	return func(s *Server, ctx context.Context, req *request) (any, error) {
+func changeJobs(kind queue.Kind) handlerOf[*queueAPI] {
+	return func(q *queueAPI, ctx context.Context, req *request) (any, error) {
 		id, byID := req.uint("id")
 		state := req.jobState()
 		if req.invalid != nil {
@@ -138,11 +152,11 @@ func changeJobs(kind queue.Kind) handler {
 			return nil, badRequest("give either the id of a job, or a state, such as state=failed")
 		}
 		if kind == queue.Retry && state == queue.Failed {
-			if err := s.protectDeadlines(ctx, req.name); err != nil {
+			if err := q.protectDeadlines(ctx, req.name); err != nil {
 				return nil, err
 			}
 		}
-		count, err := s.changeInBatches(ctx, *req, queue.Command{Kind: kind, ID: id, Last: id, State: state})
+		count, err := q.changeInBatches(ctx, *req, queue.Command{Kind: kind, ID: id, Last: id, State: state})
 		switch {
 		case err != nil:
 			return nil, err
@@ -156,17 +170,17 @@ func changeJobs(kind queue.Kind) handler {
 }
 
 // protectDeadlines refuses a retry of all failed jobs while the rules of an earlier release would lift a deadline.
-func (s *Server) protectDeadlines(ctx context.Context, name string) error {
-	if s.Locks.State().Level() >= lock.LevelBatches {
+func (q *queueAPI) protectDeadlines(ctx context.Context, name string) error {
+	if q.Locks.State().Level() >= lock.LevelBatches {
 		return nil
 	}
-	if err := s.Node.Barrier(ctx); err != nil {
+	if err := q.Node.Barrier(ctx); err != nil {
 		return readFailure(err)
 	}
-	if !s.Queues.HasFailedWithDeadline(name) {
+	if !q.Queues.HasFailedWithDeadline(name) {
 		return nil
 	}
-	if err := s.cluster.useLevel(ctx, lock.LevelBatches); err != nil {
+	if err := q.cluster.useLevel(ctx, lock.LevelBatches); err != nil {
 		return fmt.Errorf("a retry of all failed jobs would also run those that are too late, so retry them by their IDs: %w", err)
 	}
 	return nil
@@ -174,9 +188,9 @@ func (s *Server) protectDeadlines(ctx context.Context, name string) error {
 
 // changeInBatches derives the idempotency key of each batch from the one before. So a repeated call goes on where
 // the first one broke off, and spares the jobs that were put since.
-func (s *Server) changeInBatches(ctx context.Context, req request, c queue.Command) (count uint64, err error) {
+func (q *queueAPI) changeInBatches(ctx context.Context, req request, c queue.Command) (count uint64, err error) {
 	for {
-		result, err := s.changeQueue(ctx, &req, c)
+		result, err := q.change(ctx, &req, c)
 		if err != nil && count > 0 {
 			return count, fmt.Errorf("%w: %d jobs were changed, and then: %w", raft.ErrOutcomeUnknown, count, err)
 		}
@@ -195,24 +209,24 @@ func (s *Server) changeInBatches(ctx context.Context, req request, c queue.Comma
 	}
 }
 
-// changeQueue commits a command for the queue of the request. Each outcome but OK is an error.
-func (s *Server) changeQueue(ctx context.Context, req *request, c queue.Command) (queue.Result, error) {
+// change commits a command for the queue of the request. Each outcome but OK is an error.
+func (q *queueAPI) change(ctx context.Context, req *request, c queue.Command) (queue.Result, error) {
 	c.Queue = req.name
-	if err := s.cluster.needLevel(ctx, c.Level()); err != nil {
+	if err := q.cluster.needLevel(ctx, c.Level()); err != nil {
 		return queue.Result{}, err
 	}
-	s.wantQueueRules(ctx)
-	command, err := s.timed(ctx, c).Encode()
+	q.wantNewestRules(ctx)
+	command, err := q.timed(ctx, c).Encode()
 	if err != nil {
 		return queue.Result{}, err
 	}
-	applied, err := s.cluster.submitVariant(ctx, req, command, c.Essence())
+	applied, err := q.cluster.submitVariant(ctx, req, command, c.Essence())
 	if err != nil {
 		return queue.Result{}, err
 	}
 	req.setHeader(api.HeaderIndex, strconv.FormatUint(uint64(applied.Index), 10))
 	result := queue.ParseResult(applied.Data)
-	if repeatsPut := applied.Repeated && c.Kind == queue.Put; repeatsPut && s.Queues.MayBeRemoved(c, result.ID) {
+	if repeatsPut := applied.Repeated && c.Kind == queue.Put; repeatsPut && q.Queues.MayBeRemoved(c, result.ID) {
 		return result, fail(http.StatusConflict, api.CodeJobLost,
 			"this put has stored job %d before, but a restore has removed that job unless it was done by then; to put it again, use a new %s", result.ID, api.HeaderKey)
 	}

@@ -25,19 +25,19 @@ func (req *request) attempt() (id uint64, receipt raft.Index) {
 func (req *request) isLeaving() bool { return req.r.Header.Get(api.HeaderLeaving) == "true" }
 
 // ownJob returns the job of the attempt that a request names.
-func (s *Server) ownJob(ctx context.Context, req *request) (queue.Job, <-chan struct{}, error) {
+func (q *queueAPI) ownJob(ctx context.Context, req *request) (queue.Job, <-chan struct{}, error) {
 	id, receipt := req.attempt()
 	if req.invalid != nil {
 		return queue.Job{}, nil, req.invalid
 	}
-	if j, isLast, changed := s.Queues.Attempt(req.name, id, receipt); isLast {
+	if j, isLast, changed := q.Queues.Attempt(req.name, id, receipt); isLast {
 		return j, changed, nil
 	}
 	// An agent that has just started may not know the attempt yet.
-	if err := s.Node.Barrier(ctx); err != nil {
+	if err := q.Node.Barrier(ctx); err != nil {
 		return queue.Job{}, nil, readFailure(err)
 	}
-	j, isLast, changed := s.Queues.Attempt(req.name, id, receipt)
+	j, isLast, changed := q.Queues.Attempt(req.name, id, receipt)
 	if !isLast {
 		return j, nil, jobLost(req.name, id, "was removed, or handed out again")
 	}
@@ -48,65 +48,65 @@ func jobLost(name string, id uint64, why string) error {
 	return fail(http.StatusConflict, api.CodeJobLost, "job %d of the queue %s %s; go on with the next one", id, name, why)
 }
 
-// beginJob tells a worker whether it may still begin its job. The answer to its take may have waited for long.
-func (s *Server) beginJob(ctx context.Context, req *request) (any, error) {
-	arrived := s.Store.Applied()
-	j, _, err := s.ownJob(ctx, req)
+// begin tells a worker whether it may still begin its job. The answer to its take may have waited for long.
+func (q *queueAPI) begin(ctx context.Context, req *request) (any, error) {
+	arrived := q.Store.Applied()
+	j, _, err := q.ownJob(ctx, req)
 	if err != nil {
 		return nil, err
 	}
 	if j.State != queue.Running {
 		return nil, jobLost(j.Queue, j.ID, "was taken back")
 	}
-	inTime, err := s.expireIfLate(ctx, req, j)
+	inTime, err := q.expireIfLate(ctx, req, j)
 	if err != nil {
 		return nil, err
 	}
 	if !inTime {
 		return nil, jobLost(j.Queue, j.ID, "is too late to begin, and was set aside")
 	}
-	s.workers.Sends(j)
-	s.hearWorker(j.Token, arrived)
+	q.workers.Sends(j)
+	q.hearWorker(j.Token, arrived)
 	return done{}, nil
 }
 
 // expireIfLate sets a running job aside, unless its deadline is known to be ahead.
-func (s *Server) expireIfLate(ctx context.Context, req *request, j queue.Job) (inTime bool, err error) {
+func (q *queueAPI) expireIfLate(ctx context.Context, req *request, j queue.Job) (inTime bool, err error) {
 	if j.Within == 0 {
 		return true, nil
 	}
-	if s.Clocks != nil {
-		inTime, err = s.Clocks.IsAhead(ctx, j.Deadline)
+	if q.Clocks != nil {
+		inTime, err = q.Clocks.IsAhead(ctx, j.Deadline)
 	}
 	if inTime || err != nil {
 		return inTime, readFailure(err)
 	}
-	result, err := s.changeQueue(ctx, req, queue.Command{Kind: queue.Expire, ID: j.ID, Receipt: j.Receipt})
+	result, err := q.change(ctx, req, queue.Command{Kind: queue.Expire, ID: j.ID, Receipt: j.Receipt})
 	if result.Outcome == queue.JobLost {
 		return false, nil
 	}
 	return false, err
 }
 
-// watchJob fails when the caller's job is gone. It ends early when another worker waits for a sign of life, which the
+// watch fails when the caller's job is gone. It ends early when another worker waits for a sign of life, which the
 // caller's next call gives.
-func (s *Server) watchJob(_ context.Context, req *request) (any, error) {
-	arrived := s.Store.Applied()
+func (q *queueAPI) watch(_ context.Context, req *request) (any, error) {
+	arrived := q.Store.Applied()
 	wait := req.wait()
 	until := time.Now().Add(wait)
 	ctx, cancel := context.WithTimeout(req.r.Context(), wait+req.timeout)
 	defer cancel()
 	for first := true; ; first = false {
-		j, changed, err := s.ownJob(ctx, req)
+		j, changed, err := q.ownJob(ctx, req)
 		if err != nil {
 			return nil, err
 		}
 		vouches := j.State == queue.Running && !req.isLeaving()
 		if first && vouches {
-			s.workers.Sends(j)
-			s.hearWorker(j.Token, arrived)
+			q.workers.Sends(j)
+			q.hearWorker(j.Token, arrived)
 		}
-		awaited := vouches && s.workers.Awaits(j, s.Node.ClusterTime())
+		awaited := vouches && q.workers.Awaits(j, q.Node.ClusterTime())
 		if awaited || time.Until(until) <= 0 {
 			return done{}, nil
 		}
@@ -117,8 +117,8 @@ func (s *Server) watchJob(_ context.Context, req *request) (any, error) {
 }
 
 // endAttempt returns the handler of done, fail or return.
-func endAttempt(kind queue.Kind) handler {
-	return func(s *Server, ctx context.Context, req *request) (any, error) {
+func endAttempt(kind queue.Kind) handlerOf[*queueAPI] {
+	return func(q *queueAPI, ctx context.Context, req *request) (any, error) {
 		c := queue.Command{Kind: kind}
 		c.ID, c.Receipt = req.attempt()
 		if last, given := req.uint("last"); given && last > c.ID {
@@ -129,8 +129,8 @@ func endAttempt(kind queue.Kind) handler {
 		if req.invalid != nil {
 			return nil, req.invalid
 		}
-		c.Unstarted = unstarted && s.Locks.State().Level() >= lock.LevelWorkers
-		_, err := s.changeQueue(ctx, req, c)
+		c.Unstarted = unstarted && q.Locks.State().Level() >= lock.LevelWorkers
+		_, err := q.change(ctx, req, c)
 		return done{}, err
 	}
 }

@@ -103,7 +103,7 @@ var batchStories = map[string]func(*sensor){
 		s.putBatch(inOutbox, "a", "b")
 		s.boot(s.card())
 		s.program.expect("GET /v1/queues/q/outbox", 200, `"value":"e"`)
-		waiting := s.forwarder.DescribeOutbox()
+		waiting := s.socket.server.DescribeOutbox()
 		before := s.store.Applied()
 		s.delivers("a", "b", "c", "d", "e")
 		if got := fmt.Sprint(waiting.Queues[0].Jobs, s.store.Applied()-before, waiting.Damaged); got != "5 1" {
@@ -177,7 +177,7 @@ func TestBatchForAnOlderClusterHoldsUpNoEarlierJob(t *testing.T) {
 	s := newSensor(t, lock.LevelWorkers)
 	s.boot(before.card())
 	s.drain()
-	if left := s.forwarder.DescribeOutbox().Queues[0]; left.Jobs != 2 || left.Obstacle.Code != api.CodeUpgradeNeeded {
+	if left := s.socket.server.DescribeOutbox().Queues[0]; left.Jobs != 2 || left.Obstacle.Code != api.CodeUpgradeNeeded {
 		t.Errorf("the outbox has %+v", left)
 	}
 	s.must(s.UseLevel(t.Context(), lock.LevelBatches))

@@ -29,7 +29,7 @@ var errNoQuorumHeard = fmt.Errorf("this device reaches no quorum: %w", raft.ErrN
 
 // forwarder carries the jobs of the outbox to the cluster. It belongs to one goroutine.
 type forwarder struct {
-	*Server
+	*queueAPI
 	attempts map[string]outbox.Attempts // for each line
 
 	// The cluster has refused all lines at the index refusedAt, and will probably do so until refusedUntil.
@@ -38,13 +38,13 @@ type forwarder struct {
 }
 
 // forwardOutbox runs until ctx ends.
-func (s *Server) forwardOutbox(ctx context.Context) {
-	f := forwarder{Server: s}
-	for s.outbox != nil && ctx.Err() == nil {
+func (q *queueAPI) forwardOutbox(ctx context.Context) {
+	f := forwarder{queueAPI: q}
+	for q.outbox != nil && ctx.Err() == nil {
 		retry := time.After(outboxPause) // a round that has waited for a leader needs no further pause
-		lines := s.outbox.State().Lines
+		lines := q.outbox.State().Lines
 		moved := len(lines) > 0 && !f.isStillRefused() && f.round(ctx, lines)
-		clean := s.outbox.Sweep()
+		clean := q.outbox.Sweep()
 		if moved {
 			continue
 		}
@@ -53,7 +53,7 @@ func (s *Server) forwardOutbox(ctx context.Context) {
 		}
 		select {
 		case <-retry:
-		case <-s.outbox.Begun:
+		case <-q.outbox.Begun:
 			f.refusedUntil = time.Time{}
 		case <-ctx.Done():
 		}
@@ -63,15 +63,6 @@ func (s *Server) forwardOutbox(ctx context.Context) {
 // isStillRefused goes by the state of this device, and sends nothing.
 func (f *forwarder) isStillRefused() bool {
 	return f.Store.Applied() == f.refusedAt && time.Now().Before(f.refusedUntil)
-}
-
-func (s *Server) closeOutbox() {
-	if s.outbox == nil {
-		return
-	}
-	if err := s.outbox.Close(); err != nil {
-		s.Log.Warn("could not close the outbox", "error", err)
-	}
 }
 
 // round gives each line one proposal, so that none holds up another. It reports whether any has moved.
@@ -118,7 +109,7 @@ func (f *forwarder) forward(ctx context.Context, line outbox.Line, attempts *out
 	if len(front) == 0 {
 		return err
 	}
-	f.wantQueueRules(ctx)
+	f.wantNewestRules(ctx)
 	plan := attempts.Plan(front, f.cluster.knowsKey, f.Locks.State().Level() >= lock.LevelWorkers)
 	result, err := f.proposePlan(ctx, line, plan)
 	switch {
@@ -152,7 +143,7 @@ func (f *forwarder) proposePlan(ctx context.Context, line outbox.Line, plan outb
 		return result, fmt.Errorf("%w: a batch, or a job with a time or an order, waits until all members run and are upgraded; see edgeraft members list", ErrUpgradeNeeded)
 	}
 	c := puts[0]
-	if err := f.cluster.useLevel(ctx, c.Level()); err != nil { // changeQueue would report that a program was refused
+	if err := f.cluster.useLevel(ctx, c.Level()); err != nil { // change would report that a program was refused
 		return result, err
 	}
 	if plan.Known {
@@ -163,7 +154,7 @@ func (f *forwarder) proposePlan(ctx context.Context, line outbox.Line, plan outb
 		c = queue.Command{Kind: queue.PutMany, Queue: line.Queue, Jobs: puts[:max(fitting, 1)]}
 	}
 	propose := func() (err error) {
-		result, err = f.changeQueue(ctx, &request{name: line.Queue, key: plan.Key, since: f.keySince()}, c)
+		result, err = f.change(ctx, &request{name: line.Queue, key: plan.Key, since: f.keySince()}, c)
 		return err
 	}
 	switch {

@@ -56,7 +56,7 @@ func (m *meteredSensor) asProgram(do func()) {
 func (m *meteredSensor) after(d time.Duration) int {
 	time.Sleep(d)
 	synctest.Wait()
-	return len(m.forwarder.DescribeOutbox().Queues)
+	return len(m.socket.server.DescribeOutbox().Queues)
 }
 
 func TestAJobLeavesSoonAfterTheJoin(t *testing.T) {

@@ -38,12 +38,21 @@ func (f *OutboxFile) open() *outbox.Box {
 	return outbox.Open(f.Path, outbox.Reader{Walk: f.Walk, Leaves: f.Leaves})
 }
 
+func (q *queueAPI) closeOutbox() {
+	if q.outbox == nil {
+		return
+	}
+	if err := q.outbox.Close(); err != nil {
+		q.Log.Warn("could not close the outbox", "error", err)
+	}
+}
+
 var errNoOutbox = fail(http.StatusConflict, api.CodeConflict,
 	"this agent has no outbox, because it has no storage that outlasts a power cut; see edgeraft status")
 
 // putViaOutbox commits a job if that works at once and overtakes no other, and otherwise stores it in the outbox.
-func (s *Server) putViaOutbox(ctx context.Context, req *request, put queue.Command) (any, error) {
-	if s.outbox == nil {
+func (q *queueAPI) putViaOutbox(ctx context.Context, req *request, put queue.Command) (any, error) {
+	if q.outbox == nil {
 		return nil, errNoOutbox
 	}
 	command, err := put.Encode()
@@ -56,12 +65,12 @@ func (s *Server) putViaOutbox(ctx context.Context, req *request, put queue.Comma
 		kept.Sum = crc32.ChecksumIEEE(essence)
 	}
 	key := cmp.Or(req.key, rand.Text())
-	release, err := s.outbox.Claim(ctx, key)
+	release, err := q.outbox.Claim(ctx, key)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	repeated, err := s.outbox.Accepted(key, kept.Sum)
+	repeated, err := q.outbox.Accepted(key, kept.Sum)
 	if err != nil {
 		return nil, outboxFailure(err)
 	}
@@ -72,16 +81,16 @@ func (s *Server) putViaOutbox(ctx context.Context, req *request, put queue.Comma
 
 	patience, cancel := context.WithTimeout(ctx, min(directPatience, req.timeout/2))
 	defer cancel()
-	if len(put.More) > 0 && s.lacksBatches(patience) {
-		return api.Queued{Outbox: true}, s.keepSingly(kept, put)
+	if len(put.More) > 0 && q.lacksBatches(patience) {
+		return api.Queued{Outbox: true}, q.keepSingly(kept, put)
 	}
-	if s.mayGoDirectly(patience, put) {
+	if q.mayGoDirectly(patience, put) {
 		direct := *req
 		direct.key = key
-		direct.since = cmp.Or(req.since, s.keySince())
-		result, err := s.storeJob(patience, &direct, put)
+		direct.since = cmp.Or(req.since, q.keySince())
+		result, err := q.storeJob(patience, &direct, put)
 		if err == nil {
-			s.outbox.FoundRoom(put.Queue)
+			q.outbox.FoundRoom(put.Queue)
 			return api.Queued{ID: result.ID}, nil
 		}
 		switch failureOf(err).Code {
@@ -92,25 +101,25 @@ func (s *Server) putViaOutbox(ctx context.Context, req *request, put queue.Comma
 		}
 		kept.Key = []byte(key)
 	}
-	return api.Queued{Outbox: true}, s.keepInOutbox(kept)
+	return api.Queued{Outbox: true}, q.keepInOutbox(kept)
 }
 
 // mayGoDirectly reports whether the cluster can take a job now, and the job would overtake no other.
-func (s *Server) mayGoDirectly(ctx context.Context, put queue.Command) bool {
-	if s.cluster.hearsNoLeader() || !s.outbox.AwaitEmpty(ctx, put.Queue) {
+func (q *queueAPI) mayGoDirectly(ctx context.Context, put queue.Command) bool {
+	if q.cluster.hearsNoLeader() || !q.outbox.AwaitEmpty(ctx, put.Queue) {
 		return false
 	}
-	return s.cluster.useLevel(ctx, put.Level()) == nil
+	return q.cluster.useLevel(ctx, put.Level()) == nil
 }
 
 // lacksBatches goes by the state of this device, and asks no member.
-func (s *Server) lacksBatches(ctx context.Context) bool {
-	return s.cluster.awaitReplay(ctx) == nil && s.Locks.State().Level() < lock.LevelBatches
+func (q *queueAPI) lacksBatches(ctx context.Context) bool {
+	return q.cluster.awaitReplay(ctx) == nil && q.Locks.State().Level() < lock.LevelBatches
 }
 
 // keepSingly keeps a batch as single jobs. As a whole it would hold up its queue until all members are upgraded, and
 // an earlier release could not read the outbox.
-func (s *Server) keepSingly(kept outbox.Put, batch queue.Command) error {
+func (q *queueAPI) keepSingly(kept outbox.Put, batch queue.Command) error {
 	var jobs []outbox.Job
 	for _, value := range batch.Values() {
 		single := batch
@@ -125,20 +134,20 @@ func (s *Server) keepSingly(kept outbox.Put, batch queue.Command) error {
 	jobs[0].Key = kept.Key
 	kept.Job = jobs[0]
 	kept.Later = jobs[1:]
-	return s.keepInOutbox(kept)
+	return q.keepInOutbox(kept)
 }
 
 // checkKeyIsNotKept refuses a plain put whose key the outbox has accepted, because the cluster may never learn that key.
-func (s *Server) checkKeyIsNotKept(key string) error {
-	if s.outbox == nil || !s.outbox.Knows(key) {
+func (q *queueAPI) checkKeyIsNotKept(key string) error {
+	if q.outbox == nil || !q.outbox.Knows(key) {
 		return nil
 	}
 	return fail(http.StatusConflict, api.CodeKeyReused,
 		"this device's outbox has accepted a job with this idempotency key; this one was not stored; repeat the put with --outbox (outbox=true), or give a new job a key of its own")
 }
 
-func (s *Server) keepInOutbox(put outbox.Put) error {
-	err := s.outbox.Add(put)
+func (q *queueAPI) keepInOutbox(put outbox.Put) error {
+	err := q.outbox.Add(put)
 	if err != nil && put.Proposed {
 		return fmt.Errorf("%w, and the outbox cannot keep the job: %v", raft.ErrOutcomeUnknown, err)
 	}
@@ -147,7 +156,7 @@ func (s *Server) keepInOutbox(put outbox.Put) error {
 
 // keySince makes a key one that the cluster may forget, and then takes as new. So the outbox needs no share of the
 // keys, and where it cannot know, it stores a job twice rather than never.
-func (s *Server) keySince() raft.Index { return max(s.Store.Applied(), 1) }
+func (q *queueAPI) keySince() raft.Index { return max(q.Store.Applied(), 1) }
 
 func outboxFailure(err error) error {
 	switch {
@@ -164,17 +173,17 @@ func outboxFailure(err error) error {
 	return err
 }
 
-func (s *Server) listOutbox(_ context.Context, req *request) (any, error) {
+func (q *queueAPI) listOutbox(_ context.Context, req *request) (any, error) {
 	after, _ := req.uint("after")
 	if req.invalid != nil {
 		return nil, req.invalid
 	}
 	answer := api.Jobs{Jobs: []api.Job{}}
-	if s.outbox == nil {
+	if q.outbox == nil {
 		return answer, nil
 	}
 	return lazy(func() (any, error) {
-		jobs, more, err := s.outbox.Read(req.name, after, kv.MaxListItems, kv.MaxListBytes)
+		jobs, more, err := q.outbox.Read(req.name, after, kv.MaxListItems, kv.MaxListBytes)
 		if err != nil {
 			return nil, outboxFailure(err)
 		}
@@ -194,26 +203,25 @@ func (s *Server) listOutbox(_ context.Context, req *request) (any, error) {
 	}), nil
 }
 
-func (s *Server) dropOutbox(_ context.Context, req *request) (any, error) {
-	if s.outbox == nil {
+func (q *queueAPI) dropOutbox(_ context.Context, req *request) (any, error) {
+	if q.outbox == nil {
 		return api.JobCount{}, nil
 	}
-	count, err := s.outbox.Drop(req.name)
+	count, err := q.outbox.Drop(req.name)
 	return api.JobCount{Count: uint64(count)}, outboxFailure(err)
 }
 
-// DescribeOutbox returns the outbox as the status shows it.
-func (s *Server) DescribeOutbox() (shown api.Outbox) {
-	if s.outbox == nil {
+func (q *queueAPI) describeOutbox() (shown api.Outbox) {
+	if q.outbox == nil {
 		return shown
 	}
-	state := s.outbox.State()
+	state := q.outbox.State()
 	for _, l := range state.Lines {
-		q := api.OutboxQueue{Name: l.Queue, Jobs: l.Jobs, Bytes: l.Bytes}
+		line := api.OutboxQueue{Name: l.Queue, Jobs: l.Jobs, Bytes: l.Bytes}
 		if l.Obstacle != nil {
-			q.Obstacle = &api.Obstacle{Code: failureOf(l.Obstacle).Code, Message: l.Obstacle.Error()}
+			line.Obstacle = &api.Obstacle{Code: failureOf(l.Obstacle).Code, Message: l.Obstacle.Error()}
 		}
-		shown.Queues = append(shown.Queues, q)
+		shown.Queues = append(shown.Queues, line)
 	}
 	if r := state.Refusal; r.Why != nil {
 		shown.Full = &api.OutboxFull{Queue: r.Queue, Card: errors.Is(r.Why, outbox.ErrCardFull)}
@@ -221,6 +229,6 @@ func (s *Server) DescribeOutbox() (shown api.Outbox) {
 	if state.Failure != nil {
 		shown.Failure = state.Failure.Error()
 	}
-	shown.Damaged = s.outbox.Damaged()
+	shown.Damaged = q.outbox.Damaged()
 	return shown
 }

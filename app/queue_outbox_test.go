@@ -57,11 +57,11 @@ func (s *sensor) boot(card []byte) {
 	config.Node = s
 	config.Outbox = &OutboxFile{Path: s.file, Walk: boltlog.Walk}
 	server := New(config)
-	server.workers.endFirstTry()
-	s.t.Cleanup(server.closeOutbox)
+	server.queues.workers.endFirstTry()
+	s.t.Cleanup(server.queues.closeOutbox)
 	s.socket = &socket{t: s.t, node: s.instantNode, server: server}
 	s.program = s.socket.limit(access.Grant{Name: "logger", Queues: []string{"q", "other"}, Propose: true})
-	s.forwarder = forwarder{Server: server}
+	s.forwarder = forwarder{queueAPI: server.queues}
 }
 
 func (s *sensor) card() []byte {
@@ -106,7 +106,7 @@ func (s *sensor) delivers(want ...string) {
 	for _, j := range jobs {
 		got = append(got, string(j.Value))
 	}
-	if left := s.forwarder.DescribeOutbox().Queues; !slices.Equal(got, want) || len(left) > 0 {
+	if left := s.socket.server.DescribeOutbox().Queues; !slices.Equal(got, want) || len(left) > 0 {
 		s.t.Fatalf("the queue has %.20q, want %.20q; the outbox has %+v", got, want, left)
 	}
 }
@@ -211,7 +211,7 @@ var outboxStories = map[string]func(*sensor){
 		s.program.expect("POST /v1/queues/other/put?outbox=true x", 200, inOutbox)
 		before := s.store.Applied()
 		s.drain()
-		left := s.forwarder.DescribeOutbox().Queues
+		left := s.socket.server.DescribeOutbox().Queues
 		if got := fmt.Sprint(s.store.Applied()-before, len(left), left[0].Jobs, " ", left[0].Obstacle.Code); got != "1 1 2 queue_full" {
 			s.t.Errorf("entries, lines, jobs and obstacle: %s", got)
 		}

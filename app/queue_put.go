@@ -14,7 +14,7 @@ var whereRoomWent = map[queue.Outcome]string{queue.Full: "edgeraft status", queu
 
 // readPut returns the checked command of a put. The request may be a repetition, or may have waited in the socket,
 // so only its caller knows when the time up to the deadline began.
-func (s *Server) readPut(req *request, values [][]byte) (queue.Command, error) {
+func (q *queueAPI) readPut(req *request, values [][]byte) (queue.Command, error) {
 	put := queue.Command{
 		Kind: queue.Put, Queue: req.name, Value: values[0], More: values[1:], Attempts: api.DefaultAttempts,
 		Ordered: req.flag("ordered"), After: req.milliseconds("after", "0s"), Within: req.milliseconds("within", "0s"),
@@ -29,8 +29,8 @@ func (s *Server) readPut(req *request, values [][]byte) (queue.Command, error) {
 	if text, given := req.query["within"]; given && put.Within == 0 {
 		return put, badRequest("within=%s: no job can begin in that time; leave it out for a job without a deadline", text)
 	}
-	if hasTimes := put.After != 0 || put.Within != 0; hasTimes && s.Clocks != nil {
-		put.Stamp = new(s.Clocks.Now())
+	if hasTimes := put.After != 0 || put.Within != 0; hasTimes && q.Clocks != nil {
+		put.Stamp = new(q.Clocks.Now())
 		put.Lag = put.Stamp.Time - min(put.Stamp.Time, cmp.Or(firstTry, put.Stamp.Time))
 	}
 	_, err := put.Encode()
@@ -39,16 +39,16 @@ func (s *Server) readPut(req *request, values [][]byte) (queue.Command, error) {
 
 // timed prepares the jobs of a command for their proposal: it notes how long they have waited on this device, and has
 // the other devices follow the clock of their deadlines.
-func (s *Server) timed(ctx context.Context, c queue.Command) queue.Command {
-	if s.Clocks == nil {
+func (q *queueAPI) timed(ctx context.Context, c queue.Command) queue.Command {
+	if q.Clocks == nil {
 		return c
 	}
 	if slices.ContainsFunc(c.Puts(), func(put queue.Command) bool { return put.Within != 0 }) {
-		s.Clocks.Share(ctx)
+		q.Clocks.Share(ctx)
 	}
 	noteWait := func(put *queue.Command) {
 		if put.Stamp != nil {
-			put.Waited = min(s.Clocks.SurelyPassed(*put.Stamp), queue.MaxWait)
+			put.Waited = min(q.Clocks.SurelyPassed(*put.Stamp), queue.MaxWait)
 		}
 	}
 	noteWait(&c)
@@ -59,34 +59,42 @@ func (s *Server) timed(ctx context.Context, c queue.Command) queue.Command {
 	return c
 }
 
-func (s *Server) putJob(ctx context.Context, req *request) (any, error) {
-	return s.putValues(ctx, req, [][]byte{req.body})
+func (q *queueAPI) put(ctx context.Context, req *request) (any, error) {
+	return q.putValues(ctx, req, [][]byte{req.body})
+}
+
+func (q *queueAPI) putBatch(ctx context.Context, req *request, batch api.Batch) (any, error) {
+	values, err := valuesOf(batch, q.MaxValueBytes)
+	if err != nil {
+		return nil, err
+	}
+	return q.putValues(ctx, req, values)
 }
 
 // putValues stores a job for each value, or none.
-func (s *Server) putValues(ctx context.Context, req *request, values [][]byte) (any, error) {
+func (q *queueAPI) putValues(ctx context.Context, req *request, values [][]byte) (any, error) {
 	viaOutbox := req.flag("outbox")
-	put, err := s.readPut(req, values)
+	put, err := q.readPut(req, values)
 	if err != nil {
 		return nil, err
 	}
 	if viaOutbox {
-		return s.putViaOutbox(ctx, req, put)
+		return q.putViaOutbox(ctx, req, put)
 	}
-	if err := s.checkKeyIsNotKept(req.key); err != nil {
+	if err := q.checkKeyIsNotKept(req.key); err != nil {
 		return nil, err
 	}
-	result, err := s.storeJob(ctx, req, put)
-	if err == nil || s.isUnreported(req.name, result.Outcome) {
+	result, err := q.storeJob(ctx, req, put)
+	if err == nil || q.isUnreported(req.name, result.Outcome) {
 		req.refusals.note("queue "+req.name, err, whereRoomWent[result.Outcome])
 	}
 	return api.Queued{ID: result.ID}, err
 }
 
 // isUnreported reports whether a put has found no room, although the status shows no such full queue.
-func (s *Server) isUnreported(name string, outcome queue.Outcome) bool {
+func (q *queueAPI) isUnreported(name string, outcome queue.Outcome) bool {
 	if outcome != queue.Full && outcome != queue.TooMany {
 		return false
 	}
-	return !slices.ContainsFunc(s.Queues.Summaries(), func(q queue.Summary) bool { return q.Name == name && q.Full })
+	return !slices.ContainsFunc(q.Queues.Summaries(), func(sum queue.Summary) bool { return sum.Name == name && sum.Full })
 }

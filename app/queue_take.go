@@ -39,59 +39,59 @@ func (req *request) batchSize() int {
 	return int(min(size, api.MaxBatch))
 }
 
-// takeJob answers with the jobs of the caller's lock, and waits for some if the lock has none.
-func (s *Server) takeJob(ctx context.Context, req *request) (any, error) {
+// take answers with the jobs of the caller's lock, and waits for some if the lock has none.
+func (q *queueAPI) take(ctx context.Context, req *request) (any, error) {
 	wait := req.wait()
 	size := req.batchSize()
-	held, err := s.cluster.storedLock(ctx, req, req.query["lock"])
+	held, err := q.cluster.storedLock(ctx, req, req.query["lock"])
 	if err != nil {
 		return nil, err
 	}
-	s.workers.Asks(req.name, held.Token)
-	s.hearHolder(held)
+	q.workers.Asks(req.name, held.Token)
+	q.hearHolder(held)
 	// An old state could show a job that is done.
-	if err := s.Node.Barrier(ctx); err != nil {
+	if err := q.Node.Barrier(ctx); err != nil {
 		return nil, readFailure(err)
 	}
-	s.wantQueueRules(ctx)
+	q.wantNewestRules(ctx)
 	ctx, cancel := context.WithTimeout(req.r.Context(), wait+req.timeout)
 	defer cancel()
-	jobs, err := s.awaitJobs(ctx, req, held, size, time.Now().Add(wait))
+	jobs, err := q.awaitJobs(ctx, req, held, size, time.Now().Add(wait))
 	switch {
 	case err != nil:
 		return nil, err
 	case len(jobs) > max(size, 1): // the caller's report would count for jobs that it has not seen
 		return nil, fail(http.StatusConflict, api.CodeConflict, "this lock has a batch of %d jobs; ask for it again with batch=%d", len(jobs), len(jobs))
 	case size > 0:
-		return lazy(func() (any, error) { return api.Jobs{Jobs: s.describeTaken(jobs)}, nil }), nil
+		return lazy(func() (any, error) { return api.Jobs{Jobs: q.describeTaken(jobs)}, nil }), nil
 	case len(jobs) == 0:
 		return api.Taken{}, nil
 	}
-	return lazy(func() (any, error) { return api.Taken{Job: &s.describeTaken(jobs)[0]}, nil }), nil
+	return lazy(func() (any, error) { return api.Taken{Job: &q.describeTaken(jobs)[0]}, nil }), nil
 }
 
-func (s *Server) awaitJobs(ctx context.Context, req *request, held lock.Held, size int, until time.Time) ([]queue.Job, error) {
+func (q *queueAPI) awaitJobs(ctx context.Context, req *request, held lock.Held, size int, until time.Time) ([]queue.Job, error) {
 	var readySince time.Time
 	mayEnlist := time.Until(until) > 0 // once in a call, because a full list drops workers
 	for {
-		now := max(s.Node.ClusterTime(), clockSlack) - clockSlack
-		p, take := s.workers.Prospect(req.name, held, now)
-		if s.Locks.State().Level() >= lock.LevelBatches { // until then each job comes alone
+		now := max(q.Node.ClusterTime(), clockSlack) - clockSlack
+		p, take := q.workers.Prospect(req.name, held, now)
+		if q.Locks.State().Level() >= lock.LevelBatches { // until then each job comes alone
 			take.Batch = uint64(size)
 		}
-		if !s.Locks.State().Holds(held.Name, held.Token) {
+		if !q.Locks.State().Holds(held.Name, held.Token) {
 			return nil, lockLost(lock.Held{Name: req.query["lock"], Token: held.Token})
 		}
 		if p.Job != nil {
-			inTime, err := s.expireIfLate(ctx, req, *p.Job)
+			inTime, err := q.expireIfLate(ctx, req, *p.Job)
 			if err != nil {
 				return nil, err
 			}
-			batch := s.Queues.Batch(*p.Job)
+			batch := q.Queues.Batch(*p.Job)
 			if !inTime || len(batch) == 0 {
 				continue
 			}
-			s.workers.Sends(*p.Job)
+			q.workers.Sends(*p.Job)
 			return batch, nil
 		}
 		if p.Ready == 0 {
@@ -104,13 +104,13 @@ func (s *Server) awaitJobs(ctx context.Context, req *request, held lock.Held, si
 		switch {
 		case p.Unlisted && mayEnlist:
 			mayEnlist = false
-			_, err = s.changeQueue(ctx, req, take)
+			_, err = q.change(ctx, req, take)
 		case wait > 0:
 			err = req.awaitChange(ctx, p.Changed, wait)
 		case p.Ready == 0:
 			return nil, nil
 		default:
-			_, err = s.changeQueue(ctx, req, take)
+			_, err = q.change(ctx, req, take)
 		}
 		if err != nil {
 			return nil, err
@@ -118,10 +118,10 @@ func (s *Server) awaitJobs(ctx context.Context, req *request, held lock.Held, si
 	}
 }
 
-func (s *Server) describeTaken(jobs []queue.Job) []api.Job {
+func (q *queueAPI) describeTaken(jobs []queue.Job) []api.Job {
 	taken := make([]api.Job, len(jobs))
 	for i, j := range jobs {
-		taken[i] = s.describeJob(j)
+		taken[i] = q.describeJob(j)
 		taken[i].Receipt = uint64(j.Receipt)
 	}
 	if len(jobs) > 1 {

@@ -38,30 +38,37 @@ func newWorkers(queues *queue.App) *workers {
 }
 
 // hearHolder notes a call that names a lock. It must come before the call waits for anything.
-func (s *Server) hearHolder(held lock.Held) {
-	if s.Queues != nil && s.Locks.State().Holds(held.Name, held.Token) {
-		s.hearWorker(held.Token, s.Store.Applied())
+func (q *queueAPI) hearHolder(held lock.Held) {
+	if q.Queues != nil && q.Locks.State().Holds(held.Name, held.Token) {
+		q.hearWorker(held.Token, q.Store.Applied())
 	}
 }
 
-func (s *Server) hearWorker(token, applied raft.Index) {
-	if busy := s.workers.Hear(token, applied); busy {
-		s.workers.called.Wake()
+func (q *queueAPI) hearWorker(token, applied raft.Index) {
+	if busy := q.workers.Hear(token, applied); busy {
+		q.workers.called.Wake()
 	}
 }
 
-// tendQueues proposes what no call does: the signs of life of this device's workers, and on the leader what has
+// reportParting proposes the last signs of life of a worker that releases its lock.
+func (q *queueAPI) reportParting(ctx context.Context, token raft.Index) {
+	if q.Queues != nil {
+		_ = q.proposeOwn(ctx, q.workers.Parting(token)) // without it, the job gets one more attempt
+	}
+}
+
+// tend proposes what no call does: the signs of life of this device's workers, and on the leader what has
 // fallen due. It also follows the clocks of deadlines.
-func (s *Server) tendQueues(ctx context.Context) {
-	for s.Queues != nil && clock.Sleep(ctx, tendPause) {
-		now := s.Node.ClusterTime()
-		commands, nextReport, changed := s.workers.Reports(now)
-		overdue, nextDue := s.Queues.Overdue(max(now, advanceLag) - advanceLag)
-		if ago, heard := s.Node.LeaderContact(); heard && ago == 0 {
+func (q *queueAPI) tend(ctx context.Context) {
+	for q.Queues != nil && clock.Sleep(ctx, tendPause) {
+		now := q.Node.ClusterTime()
+		commands, nextReport, changed := q.workers.Reports(now)
+		overdue, nextDue := q.Queues.Overdue(max(now, advanceLag) - advanceLag)
+		if ago, heard := q.Node.LeaderContact(); heard && ago == 0 {
 			commands = append(commands, overdue...)
 		}
-		s.followClocks(ctx)
-		if err := s.proposeForQueues(ctx, commands); err != nil {
+		q.followClocks(ctx)
+		if err := q.proposeOwn(ctx, commands); err != nil {
 			clock.Sleep(ctx, tendRetry) // the findings on the quorum and the cards tell why
 			continue
 		}
@@ -74,23 +81,23 @@ func (s *Server) tendQueues(ctx context.Context) {
 		}
 		select {
 		case <-changed:
-		case <-s.workers.called:
+		case <-q.workers.called:
 		case <-time.After(wait):
 		case <-ctx.Done():
 		}
 	}
 }
 
-func (s *Server) followClocks(ctx context.Context) {
-	if s.Clocks == nil {
+func (q *queueAPI) followClocks(ctx context.Context) {
+	if q.Clocks == nil {
 		return
 	}
-	for _, c := range s.Queues.Clocks() {
-		s.Clocks.Follow(ctx, c)
+	for _, c := range q.Queues.Clocks() {
+		q.Clocks.Follow(ctx, c)
 	}
 }
 
-func (s *Server) proposeForQueues(ctx context.Context, commands []queue.Command) error {
+func (q *queueAPI) proposeOwn(ctx context.Context, commands []queue.Command) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	for _, c := range commands {
@@ -98,7 +105,7 @@ func (s *Server) proposeForQueues(ctx context.Context, commands []queue.Command)
 		if err != nil {
 			return err
 		}
-		if _, err := s.cluster.submitOwn(ctx, command); err != nil {
+		if _, err := q.cluster.submitOwn(ctx, command); err != nil {
 			return err
 		}
 	}

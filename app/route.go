@@ -30,17 +30,40 @@ type endpoint struct {
 	serve handler
 }
 
-type handler func(s *Server, ctx context.Context, req *request) (answer any, err error)
+// handlerOf is a method of R that serves a call.
+type handlerOf[R any] func(r R, ctx context.Context, req *request) (answer any, err error)
+
+type handler = handlerOf[*Server]
 
 // withJSON returns the handler that decodes the body for serve.
-func withJSON[T any](serve func(s *Server, ctx context.Context, req *request, body T) (any, error)) handler {
-	return func(s *Server, ctx context.Context, req *request) (any, error) {
+func withJSON[R, T any](serve func(r R, ctx context.Context, req *request, body T) (any, error)) handlerOf[R] {
+	return func(r R, ctx context.Context, req *request) (any, error) {
 		var body T
 		if err := req.decode(ctx, &body); err != nil {
 			return nil, err
 		}
-		return serve(s, ctx, req, body)
+		return serve(r, ctx, req, body)
 	}
+}
+
+// onQueues returns a handler that passes a call to the queueAPI.
+func onQueues(serve handlerOf[*queueAPI]) handler {
+	return func(s *Server, ctx context.Context, req *request) (any, error) {
+		if s.Queues == nil {
+			return nil, fail(http.StatusNotFound, api.CodeNotFound, "this agent has no queues")
+		}
+		return serve(s.queues, ctx, req)
+	}
+}
+
+// onQueue returns a handler for the queue that the path names.
+func onQueue(serve handlerOf[*queueAPI]) handler {
+	return onQueues(func(q *queueAPI, ctx context.Context, req *request) (any, error) {
+		if err := queue.CheckName(req.name); err != nil {
+			return nil, err
+		}
+		return serve(q, ctx, req)
+	})
 }
 
 // maxBody returns the size limit of the endpoint's body.
@@ -80,7 +103,7 @@ var fixedPaths = map[string][]endpoint{
 	"/v1/probe":      {{method: http.MethodPost, params: []string{"timeout"}, serve: (*Server).probe}},
 	"/v1/locks":      {{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: anyGrant, serve: (*Server).listLocks}},
 	"/v1/objects":    {{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: anyGrant, serve: (*Server).listObjects}},
-	"/v1/queues":     {{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: anyGrant, serve: (*Server).listQueues}},
+	"/v1/queues":     {{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: anyGrant, serve: onQueues((*queueAPI).list)}},
 	"/v1/transfer":   {{method: http.MethodPost, params: []string{"timeout"}, serve: (*Server).transfer}},
 	"/v1/init":       {{method: http.MethodPost, params: []string{"anyway", "timeout"}, repeatable: true, serve: (*Server).found}},
 	"/v1/join":       {{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, repeatable: true, serve: withJSON((*Server).join)}},
@@ -181,21 +204,21 @@ var putParams = []string{"attempts", "after", "within", "uptime", "ordered", "ou
 
 // queueCalls has the calls on one queue, by the part of the path after the name.
 var queueCalls = map[string][]endpoint{
-	"":    {{method: http.MethodGet, params: []string{"state", "after", "limit", "consistency", "timeout"}, right: named(access.Queue), serve: onQueue((*Server).listJobs)}},
-	"put": {{method: http.MethodPost, params: putParams, body: valueBody, keyed: true, right: named(access.Enqueue), serve: onQueue((*Server).putJob)}},
+	"":    {{method: http.MethodGet, params: []string{"state", "after", "limit", "consistency", "timeout"}, right: named(access.Queue), serve: onQueue((*queueAPI).listJobs)}},
+	"put": {{method: http.MethodPost, params: putParams, body: valueBody, keyed: true, right: named(access.Enqueue), serve: onQueue((*queueAPI).put)}},
 	"put/batch": {{method: http.MethodPost, params: putParams, body: (*Server).maxBatchBody, keyed: true,
-		right: named(access.Enqueue), serve: onQueue(withJSON((*Server).putBatch))}},
-	"take":   {{method: http.MethodPost, params: []string{"lock", "token", "wait", "batch", "timeout"}, lane: streamLane, right: named(access.Queue), serve: onQueue((*Server).takeJob)}},
-	"begin":  {{method: http.MethodPost, params: []string{"id", "receipt", "timeout"}, right: named(access.Queue), serve: onQueue((*Server).beginJob)}},
-	"watch":  {{method: http.MethodPost, params: []string{"id", "receipt", "wait", "timeout"}, lane: streamLane, right: named(access.Queue), serve: onQueue((*Server).watchJob)}},
+		right: named(access.Enqueue), serve: onQueue(withJSON((*queueAPI).putBatch))}},
+	"take":   {{method: http.MethodPost, params: []string{"lock", "token", "wait", "batch", "timeout"}, lane: streamLane, right: named(access.Queue), serve: onQueue((*queueAPI).take)}},
+	"begin":  {{method: http.MethodPost, params: []string{"id", "receipt", "timeout"}, right: named(access.Queue), serve: onQueue((*queueAPI).begin)}},
+	"watch":  {{method: http.MethodPost, params: []string{"id", "receipt", "wait", "timeout"}, lane: streamLane, right: named(access.Queue), serve: onQueue((*queueAPI).watch)}},
 	"done":   {{method: http.MethodPost, params: []string{"id", "receipt", "last", "timeout"}, right: named(access.Queue), serve: onQueue(endAttempt(queue.Done))}},
 	"fail":   {{method: http.MethodPost, params: []string{"id", "receipt", "timeout"}, body: smallBody, right: named(access.Queue), serve: onQueue(endAttempt(queue.Fail))}},
 	"return": {{method: http.MethodPost, params: []string{"id", "receipt", "started", "timeout"}, right: named(access.Queue), serve: onQueue(endAttempt(queue.Return))}},
 	"retry":  {{method: http.MethodPost, params: []string{"id", "state", "timeout"}, keyed: true, right: named(access.Queue), serve: onQueue(changeJobs(queue.Retry))}},
 	"drop":   {{method: http.MethodPost, params: []string{"id", "state", "timeout"}, keyed: true, right: named(access.Queue), serve: onQueue(changeJobs(queue.Drop))}},
 	"outbox": {
-		{method: http.MethodGet, params: []string{"after"}, right: named(access.Queue), serve: onQueue((*Server).listOutbox)},
-		{method: http.MethodDelete, right: named(access.Queue), serve: onQueue((*Server).dropOutbox)},
+		{method: http.MethodGet, params: []string{"after"}, right: named(access.Queue), serve: onQueue((*queueAPI).listOutbox)},
+		{method: http.MethodDelete, right: named(access.Queue), serve: onQueue((*queueAPI).dropOutbox)},
 	},
 }
 

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgeraft/edgeraft/app/internal/outbox"
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/app/queue"
@@ -44,6 +44,7 @@ type Server struct {
 	Config
 
 	cluster *gateway
+	queues  *queueAPI
 
 	main     *apiSocket
 	budget   *budget
@@ -55,8 +56,6 @@ type Server struct {
 
 	held      *heldStates
 	jobs      jobClock
-	workers   *workers
-	outbox    *outbox.Box // nil without Config.Outbox
 	keyedInit keyedInit
 	askedPuts askedPuts
 
@@ -81,14 +80,13 @@ func New(c Config) *Server {
 		backups:     make(chan struct{}, 1),
 		restores:    make(chan struct{}, 1),
 		held:        newHeldStates(),
-		workers:     newWorkers(c.Queues),
-		outbox:      c.Outbox.open(),
 		stopping:    stopping,
 		endWatchers: endWatchers,
 
 		commandsRead: make(chan struct{}, 1),
 	}
 	s.cluster = newGateway(&s.Config, &s.refused)
+	s.queues = newQueueAPI(&s.Config, s.cluster)
 	return s
 }
 
@@ -101,16 +99,14 @@ func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler
 	base, abandon := context.WithCancel(context.WithoutCancel(ctx))
 	defer abandon()
 	server := s.httpServer(base, handler)
-	defer s.closeOutbox()
+	defer s.queues.closeOutbox()
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	defer s.endWatchers()
 	tasks.Go(func() { s.storeWhenDue(s.stopping) })
 	tasks.Go(func() { s.timeJobs(s.stopping) })
 	tasks.Go(func() { s.keepCommandsOnDemand(s.stopping) })
-	tasks.Go(func() { s.upgradeQueuesOnDemand(s.stopping) })
-	tasks.Go(func() { s.tendQueues(s.stopping) })
-	tasks.Go(func() { s.forwardOutbox(s.stopping) })
+	s.queues.start(s.stopping, &tasks)
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(s.newFairListener(peerListener{l}, s.main)) }()
 	select {
@@ -131,6 +127,9 @@ func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler
 	}
 	return nil
 }
+
+// DescribeOutbox returns the outbox as the status shows it.
+func (s *Server) DescribeOutbox() (shown api.Outbox) { return s.queues.describeOutbox() }
 
 func (s *Server) httpServer(base context.Context, handler http.Handler) *http.Server {
 	return &http.Server{

@@ -16,7 +16,7 @@ import (
 
 // shares has a gate for each resource of the cluster that one program could use up.
 type shares struct {
-	keys, sessions, locks, objects, queues, jobBytes fair.Gate
+	keys, sessions, locks, objects fair.Gate
 
 	keysRefusedUntil atomic.Uint64 // a cluster time
 	nextRaise        atomic.Uint64 // the cluster time before which a lack of room does not ask the members again
@@ -28,8 +28,6 @@ func newShares() *shares {
 		sessions: fair.Gate{Pool: fair.Sessions},
 		locks:    fair.Gate{Pool: fair.Locks},
 		objects:  fair.Gate{Pool: fair.Objects},
-		queues:   fair.Gate{Pool: fair.Queues},
-		jobBytes: fair.Gate{Pool: fair.JobBytes},
 	}
 }
 

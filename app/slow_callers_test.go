@@ -79,7 +79,7 @@ func serveFull(t *testing.T) (s *socket, token string) {
 		t.Fatal(err)
 	}
 	// No release can forward this job, so those behind it stay in the outbox.
-	if err := s.server.outbox.Add(outbox.Put{Job: outbox.Job{Queue: "x"}}); err != nil {
+	if err := s.server.queues.outbox.Add(outbox.Put{Job: outbox.Job{Queue: "x"}}); err != nil {
 		t.Fatal(err)
 	}
 	value := strings.Repeat("x", 60_000)
@@ -219,7 +219,7 @@ func TestSlowCallersOnTheRouteTable(t *testing.T) {
 	testenv.Slow(t)
 	s, token := serveFull(t)
 	s.putSmallKeys(115_000)
-	unreadable, _, err := s.server.outbox.Read("x", 0, 1, 0)
+	unreadable, _, err := s.server.queues.outbox.Read("x", 0, 1, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
