@@ -28,30 +28,30 @@ func checkedKey(name string, number uint64, sum []byte) string {
 
 // noteChecked records a checkpoint, which need not be stored yet. A body is the reason to report if the present checkpoint
 // has escaped the check. The report comes first, because the new record may hide that.
-func (s *Server) noteChecked(ctx context.Context, req *request) (any, error) {
+func (a *objectAPI) noteChecked(ctx context.Context, req *request) (any, error) {
 	sum, err := hex.DecodeString(req.text("sha256"))
 	if err != nil || len(sum) != sha256.Size {
 		req.refuseValue(badRequest("sha256: give the checksum of the state as 64 hexadecimal digits"))
 	}
-	o, at, err := s.findPosition(ctx, req)
+	o, at, err := a.findPosition(ctx, req)
 	if err != nil {
 		return nil, err
 	}
 	var keys []string
-	for _, item := range s.Store.List(kv.ListQuery{Prefix: checkedPrefix(o.Name)}).Items {
+	for _, item := range a.Store.List(kv.ListQuery{Prefix: checkedPrefix(o.Name)}).Items {
 		keys = append(keys, item.Key)
 	}
 	if len(req.body) > 0 && hasEscaped(&o, keys) {
-		if _, err := s.reportUnsure(ctx, req); err != nil {
+		if _, err := a.reportUnsure(ctx, req); err != nil {
 			return nil, err
 		}
 	}
 	if key := checkedKey(o.Name, at.Number, sum); !slices.Contains(keys, key) {
-		if err := s.putHidden(ctx, key, true, outdatedChecks(&o, keys)...); err != nil {
+		if err := a.putHidden(ctx, key, true, outdatedChecks(&o, keys)...); err != nil {
 			return nil, err
 		}
 	}
-	return s.showObject(ctx, o.Name)
+	return a.show(ctx, o.Name)
 }
 
 func presentCheck(o *object.Object) string {

@@ -13,20 +13,18 @@ import (
 // the pieces, or is offered again.
 const uploadPatience = 2 * time.Second
 
-func checkpointBody(*Server) int { return object.MaxCheckpointBytes }
-
 // findPosition returns an object, and the position in it that a request names.
-func (s *Server) findPosition(ctx context.Context, req *request) (o object.Object, at object.Position, err error) {
+func (a *objectAPI) findPosition(ctx context.Context, req *request) (o object.Object, at object.Position, err error) {
 	at.Number, _ = req.uint("number")
 	at.Lineage = req.text("lineage")
 	if req.invalid != nil {
 		return o, at, req.invalid
 	}
-	o, err = s.findObject(ctx, req.name, func(o object.Object) bool { return o.Number() >= at.Number })
+	o, err = a.find(ctx, req.name, func(o object.Object) bool { return o.Number() >= at.Number })
 	if err != nil {
 		return o, at, err
 	}
-	cluster, err := s.cluster.id(ctx)
+	cluster, err := a.cluster.id(ctx)
 	switch {
 	case err != nil:
 	case at.Lineage != object.Lineage(cluster, o.Born):
@@ -38,20 +36,20 @@ func (s *Server) findPosition(ctx context.Context, req *request) (o object.Objec
 }
 
 // holdSeal leaves a command to storeHeld.
-func (s *Server) holdSeal(ctx context.Context, req *request) (any, error) {
-	o, at, err := s.findPosition(ctx, req)
+func (a *objectAPI) holdSeal(ctx context.Context, req *request) (any, error) {
+	o, at, err := a.findPosition(ctx, req)
 	if err != nil {
 		return nil, err
 	}
-	s.held.hold(&heldState{heldKey{name: o.Name}, heldCommand, at, o.Born, req.body, req.process()}, time.Now())
-	return s.showObject(ctx, o.Name)
+	a.held.hold(&heldState{heldKey{name: o.Name}, heldCommand, at, o.Born, req.body, req.process()}, time.Now())
+	return a.show(ctx, o.Name)
 }
 
 // storeCheckpoint returns when the cluster has this checkpoint or a later one. With later=true it returns at
 // once, and leaves the rest to storeHeld.
-func (s *Server) storeCheckpoint(ctx context.Context, req *request) (any, error) {
+func (a *objectAPI) storeCheckpoint(ctx context.Context, req *request) (any, error) {
 	later := req.flag("later")
-	o, at, err := s.findPosition(ctx, req)
+	o, at, err := a.findPosition(ctx, req)
 	switch {
 	case err != nil:
 		return nil, err
@@ -59,33 +57,33 @@ func (s *Server) storeCheckpoint(ctx context.Context, req *request) (any, error)
 		return nil, bodyTooLarge(api.SmallStateBytes)
 	case at.Number < o.Checkpoint.Number:
 	case later:
-		s.held.hold(&heldState{heldKey{name: o.Name}, heldCheckpoint, at, o.Born, req.body, req.process()}, time.Now())
+		a.held.hold(&heldState{heldKey{name: o.Name}, heldCheckpoint, at, o.Born, req.body, req.process()}, time.Now())
 	default:
-		upload := object.NewUpload(o.Name, o.Born, at.Number, s.Objects.Self, req.body)
+		upload := object.NewUpload(o.Name, o.Born, at.Number, a.Objects.Self, req.body)
 		// An upload that ends with its caller would keep all other checkpoints out for object.AbandonAfter.
 		uploading, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(req.timeout, maxCallTimeout))
 		defer cancel()
 		defer context.AfterFunc(req.stopping, cancel)()
-		if err := s.uploadCheckpoint(uploading, o.Name, at.Number, upload, s.submitterFor(req)); err != nil {
+		if err := a.uploadCheckpoint(uploading, o.Name, at.Number, upload, a.submitterFor(req)); err != nil {
 			if failureOf(err).Code == api.CodeStateDiffers {
-				s.held.drop(o.Name, req.process()) // it has grown from the state that differs
+				a.held.drop(o.Name, req.process()) // it has grown from the state that differs
 			}
 			return nil, err
 		}
 	}
-	return s.showObject(ctx, o.Name)
+	return a.show(ctx, o.Name)
 }
 
-func (s *Server) uploadCheckpoint(ctx context.Context, name string, number uint64, upload object.Upload, submit submitter) (err error) {
+func (a *objectAPI) uploadCheckpoint(ctx context.Context, name string, number uint64, upload object.Upload, submit submitter) (err error) {
 	for r := (object.Result{Outcome: object.Busy}); r.Outcome != object.Done; {
-		if r, _, err = s.changeObject(ctx, name, upload.Next(r, min(restorePiece, s.MaxValueBytes)), submit); err != nil {
+		if r, _, err = a.change(ctx, name, upload.Next(r, min(restorePiece, a.MaxValueBytes)), submit); err != nil {
 			return err
 		}
 		if r.Outcome != object.Busy && r.Outcome != object.Underway {
 			continue
 		}
 		// After Underway the sums are compared already.
-		if s.awaitCheckpoint(ctx, name, number, r.Outcome) && r.Outcome == object.Underway {
+		if a.awaitCheckpoint(ctx, name, number, r.Outcome) && r.Outcome == object.Underway {
 			break
 		}
 	}
@@ -93,12 +91,12 @@ func (s *Server) uploadCheckpoint(ctx context.Context, name string, number uint6
 }
 
 // awaitCheckpoint waits while another checkpoint is being sent, and reports whether the number is covered.
-func (s *Server) awaitCheckpoint(ctx context.Context, name string, number uint64, after object.Outcome) bool {
+func (a *objectAPI) awaitCheckpoint(ctx context.Context, name string, number uint64, after object.Outcome) bool {
 	ctx, cancel := context.WithTimeout(ctx, uploadPatience)
 	defer cancel()
 	for {
-		o, _, changed := s.Objects.State.Get(name)
-		if o.Checkpoint.Number >= number || (after == object.Busy && !s.Objects.State.Receiving()) {
+		o, _, changed := a.Objects.State.Get(name)
+		if o.Checkpoint.Number >= number || (after == object.Busy && !a.Objects.State.Receiving()) {
 			return o.Checkpoint.Number >= number
 		}
 		select {

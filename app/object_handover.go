@@ -11,8 +11,6 @@ import (
 	"github.com/edgeraft/edgeraft/app/object"
 )
 
-func handoverBody(*Server) int { return api.SmallStateBytes }
-
 // build reads the name of a program's build, which becomes a part of a key.
 func (req *request) build() string {
 	build := req.text("build")
@@ -24,12 +22,12 @@ func (req *request) build() string {
 
 // handOver leaves a state or a seal to storeHeld. It waits for the cluster only if that lacks the record of a
 // running writer, or with now=true.
-func (s *Server) handOver(ctx context.Context, req *request) (any, error) {
+func (a *objectAPI) handOver(ctx context.Context, req *request) (any, error) {
 	key := heldKey{req.name, req.build()}
 	first := req.flag("first")
 	now := req.flag("now")
 	has := req.text("has")
-	o, at, err := s.findPosition(ctx, req)
+	o, at, err := a.findPosition(ctx, req)
 	if err != nil {
 		return nil, err
 	}
@@ -44,22 +42,22 @@ func (s *Server) handOver(ctx context.Context, req *request) (any, error) {
 	default:
 		return nil, badRequest("has=%.80s: give state, seal, none or behind", has)
 	}
-	if s.held.isClosed() {
+	if a.held.isClosed() {
 		return nil, errHandoverClosed()
 	}
-	if first || !s.writer(key).Running {
-		if err := s.beginWriter(ctx, &o, state, first); err != nil {
+	if first || !a.writer(key).Running {
+		if err := a.beginWriter(ctx, &o, state, first); err != nil {
 			return nil, readFailure(err) // the caller's command is not sent yet
 		}
 	}
 	if (has == api.HasState || has == api.HasSeal) && at.Number > o.Checkpoint.Number {
-		s.held.hold(state, time.Now())
+		a.held.hold(state, time.Now())
 	}
-	if !s.held.setComplete(key, has != api.HasNoTime) {
+	if !a.held.setComplete(key, has != api.HasNoTime) {
 		return nil, errHandoverClosed()
 	}
 	if now {
-		s.storeSlot(ctx, key)
+		a.storeSlot(ctx, key)
 	}
 	return api.Position(at), nil
 }
@@ -69,47 +67,47 @@ func errHandoverClosed() error {
 }
 
 // listWriters reads the records before the object, so that no seal is ahead of the commands.
-func (s *Server) listWriters(ctx context.Context, req *request) (any, error) {
-	if err := s.cluster.prepareRead(ctx, req); err != nil {
+func (a *objectAPI) listWriters(ctx context.Context, req *request) (any, error) {
+	if err := a.cluster.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
-	cluster, err := s.cluster.id(ctx)
+	cluster, err := a.cluster.id(ctx)
 	if err != nil {
 		return nil, err
 	}
 	return lazy(func() (any, error) {
-		writers := s.writers(req.name)
-		o, ok, _ := s.Objects.State.Get(req.name)
+		writers := a.writers(req.name)
+		o, ok, _ := a.Objects.State.Get(req.name)
 		if !ok {
-			return nil, s.objectRefusal(req.name, object.Absent)
+			return nil, a.refusal(req.name, object.Absent)
 		}
-		return api.Writers{Object: DescribeObject(cluster, o, s.Store), Writers: writers, Self: string(s.Objects.Self), Following: s.held.following(req.name)}, nil
+		return api.Writers{Object: DescribeObject(cluster, o, a.Store), Writers: writers, Self: string(a.Objects.Self), Following: a.held.following(req.name)}, nil
 	}), nil
 }
 
 // want writes only news, so that a program that systemd keeps restarting spares the cards.
-func (s *Server) want(ctx context.Context, req *request) (any, error) {
+func (a *objectAPI) want(ctx context.Context, req *request) (any, error) {
 	wanted := wish{Whole: req.flag("whole")}
 	wanted.Number, _ = req.uint("number")
 	if req.invalid != nil {
 		return nil, req.invalid
 	}
-	o, err := s.findObject(ctx, req.name, func(o object.Object) bool { return o.Number() >= wanted.Number })
+	o, err := a.find(ctx, req.name, func(o object.Object) bool { return o.Number() >= wanted.Number })
 	if err != nil {
 		return nil, err
 	}
 	if wanted.Number == 0 || wanted.Number > o.Number() {
 		return nil, badRequest("number=%d: give the number of a command, 1 to %d", wanted.Number, o.Number())
 	}
-	if s.wanted(o.Name) == wanted {
-		return s.showObject(ctx, o.Name)
+	if a.wanted(o.Name) == wanted {
+		return a.show(ctx, o.Name)
 	}
-	if err := s.putHidden(ctx, wishKey(o.Name), wanted); err != nil {
+	if err := a.putHidden(ctx, wishKey(o.Name), wanted); err != nil {
 		return nil, err
 	}
 	// Streams do not watch keys. This command changes nothing, and wakes them on all devices.
-	if _, _, err := s.changeObject(ctx, o.Name, object.Open(o.Name, o.Version, ""), s.cluster.submitOwn); err != nil {
+	if _, _, err := a.change(ctx, o.Name, object.Open(o.Name, o.Version, ""), a.cluster.submitOwn); err != nil {
 		return nil, err
 	}
-	return s.showObject(ctx, o.Name)
+	return a.show(ctx, o.Name)
 }

@@ -10,19 +10,19 @@ import (
 )
 
 // storeWhenDue stores the held states until ctx ends.
-func (s *Server) storeWhenDue(ctx context.Context) {
+func (a *objectAPI) storeWhenDue(ctx context.Context) {
 	for ctx.Err() == nil {
 		var timer <-chan time.Time
-		key, due, found := s.held.next(time.Now())
+		key, due, found := a.held.next(time.Now())
 		if found {
 			timer = time.After(spread(time.Until(due)))
 		}
 		select {
 		case <-timer:
-			if !s.held.postpone(key, s.recordedUpTo(key.name), time.Now()) {
-				s.storeSlot(ctx, key)
+			if !a.held.postpone(key, a.recordedUpTo(key.name), time.Now()) {
+				a.storeSlot(ctx, key)
 			}
-		case <-s.held.changed:
+		case <-a.held.changed:
 		case <-ctx.Done():
 		}
 	}
@@ -36,48 +36,47 @@ func spread(wait time.Duration) time.Duration {
 	return wait + rand.N(holdTime/2)
 }
 
-// StoreHeldStates stores the states that programs have handed over, or gives up when ctx ends. The agent
-// calls it before it stops. Writers can hand over nothing afterwards.
-func (s *Server) StoreHeldStates(ctx context.Context) {
-	if s.Objects == nil {
+// closeHeld refuses further states from writers, and makes one attempt to store all that are held.
+func (a *objectAPI) closeHeld(ctx context.Context) {
+	if a.Objects == nil {
 		return
 	}
-	s.held.close()
-	for _, o := range s.Objects.State.List() {
-		s.storeHeld(ctx, o.Name)
+	a.held.close()
+	for _, o := range a.Objects.State.List() {
+		a.storeHeld(ctx, o.Name)
 	}
 }
 
 // storeHeld makes one attempt to store the held states of an object. A failure loses no command.
-func (s *Server) storeHeld(ctx context.Context, name string) {
-	for _, key := range s.held.withWork(name) {
-		s.storeSlot(ctx, key)
+func (a *objectAPI) storeHeld(ctx context.Context, name string) {
+	for _, key := range a.held.withWork(name) {
+		a.storeSlot(ctx, key)
 	}
 }
 
-func (s *Server) storeSlot(ctx context.Context, key heldKey) {
+func (a *objectAPI) storeSlot(ctx context.Context, key heldKey) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	if s.awaitTurnToStore(ctx) != nil {
+	if a.awaitTurnToStore(ctx) != nil {
 		return
 	}
-	defer release(s.held.storing)
+	defer release(a.held.storing)
 	began := time.Now()
-	state, ends := s.held.work(key)
-	err := s.storeWork(ctx, key, state, ends)
+	state, ends := a.held.work(key)
+	err := a.storeWork(ctx, key, state, ends)
 	outcome := attemptStored
 	if _, refused := errors.AsType[*failure](err); refused {
 		outcome = attemptRefused
 	} else if err != nil {
 		outcome = attemptFailed
 	}
-	s.held.tried(key, state, ends, outcome, began, time.Now())
+	a.held.tried(key, state, ends, outcome, began, time.Now())
 }
 
 // awaitTurnToStore acquires held.storing, which keeps the changes to a record in order.
-func (s *Server) awaitTurnToStore(ctx context.Context) error {
+func (a *objectAPI) awaitTurnToStore(ctx context.Context) error {
 	select {
-	case s.held.storing <- struct{}{}:
+	case a.held.storing <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -85,39 +84,39 @@ func (s *Server) awaitTurnToStore(ctx context.Context) error {
 }
 
 // storeWork ends the record of a writer only after its state is stored.
-func (s *Server) storeWork(ctx context.Context, key heldKey, state *heldState, ends bool) error {
-	o, exists, _ := s.Objects.State.Get(key.name)
+func (a *objectAPI) storeWork(ctx context.Context, key heldKey, state *heldState, ends bool) error {
+	o, exists, _ := a.Objects.State.Get(key.name)
 	if !exists {
 		return nil
 	}
 	if state != nil && state.born != o.Born {
-		return s.objectRefusal(key.name, object.Absent)
+		return a.refusal(key.name, object.Absent)
 	}
 	if state != nil {
-		if err := s.storeUnlessCovered(ctx, &o, state, ends); err != nil {
+		if err := a.storeUnlessCovered(ctx, &o, state, ends); err != nil {
 			return err
 		}
 	}
 	if ends {
-		return s.endWriter(ctx, key)
+		return a.endWriter(ctx, key)
 	}
 	return nil
 }
 
-func (s *Server) storeUnlessCovered(ctx context.Context, o *object.Object, state *heldState, ends bool) error {
+func (a *objectAPI) storeUnlessCovered(ctx context.Context, o *object.Object, state *heldState, ends bool) error {
 	if state.kind == heldCheckpoint {
-		upload := object.NewUpload(o.Name, o.Born, state.at.Number, s.Objects.Self, state.data)
+		upload := object.NewUpload(o.Name, o.Born, state.at.Number, a.Objects.Self, state.data)
 		if upload.CoveredBy(*o) {
 			return nil
 		}
-		return s.uploadCheckpoint(ctx, o.Name, state.at.Number, upload, s.cluster.submitOwn)
+		return a.uploadCheckpoint(ctx, o.Name, state.at.Number, upload, a.cluster.submitOwn)
 	}
 	if o.Checkpoint.Number >= state.at.Number {
 		return nil
 	}
 	if state.kind == heldSeal {
-		return s.storeSeal(ctx, o, state, ends)
+		return a.storeSeal(ctx, o, state, ends)
 	}
-	_, _, err := s.changeObject(ctx, o.Name, object.Append(o.Name, 0, state.data), s.cluster.submitOwn)
+	_, _, err := a.change(ctx, o.Name, object.Append(o.Name, 0, state.data), a.cluster.submitOwn)
 	return err
 }

@@ -34,63 +34,63 @@ func programReports(keys *kv.Store, prefix string) (all []api.ObjectReport) {
 	return all
 }
 
-func (s *Server) reportStopped(ctx context.Context, req *request) (any, error) {
-	return s.storeReport(ctx, req, stoppedPrefix(req.name), func(known []byte) bool { return !bytes.Equal(known, req.body) })
+func (a *objectAPI) reportStopped(ctx context.Context, req *request) (any, error) {
+	return a.storeReport(ctx, req, stoppedPrefix(req.name), func(known []byte) bool { return !bytes.Equal(known, req.body) })
 }
 
 // reportUnsure keeps the first reason.
-func (s *Server) reportUnsure(ctx context.Context, req *request) (any, error) {
-	return s.storeReport(ctx, req, unsurePrefix(req.name), func(known []byte) bool { return len(known) == 0 })
+func (a *objectAPI) reportUnsure(ctx context.Context, req *request) (any, error) {
+	return a.storeReport(ctx, req, unsurePrefix(req.name), func(known []byte) bool { return len(known) == 0 })
 }
 
 // storeReport writes only news, so that a program that systemd keeps restarting spares the cards.
-func (s *Server) storeReport(ctx context.Context, req *request, prefix string, isNews func(known []byte) bool) (any, error) {
+func (a *objectAPI) storeReport(ctx context.Context, req *request, prefix string, isNews func(known []byte) bool) (any, error) {
 	if len(req.body) == 0 {
 		return nil, badRequest("give the program's reason as the body")
 	}
-	if _, err := s.findObject(ctx, req.name, anyAge); err != nil {
+	if _, err := a.find(ctx, req.name, anyAge); err != nil {
 		return nil, err
 	}
-	key := prefix + string(s.Objects.Self)
-	if known, _, _ := s.Store.Get(key); !isNews(known) {
-		return s.showObject(ctx, req.name)
+	key := prefix + string(a.Objects.Self)
+	if known, _, _ := a.Store.Get(key); !isNews(known) {
+		return a.show(ctx, req.name)
 	}
 	command, err := kv.Put(key, req.body, nil)
 	if err != nil {
 		return nil, fmt.Errorf("encode the report: %w", err)
 	}
-	if _, _, err := s.cluster.commit(ctx, req, command); err != nil {
+	if _, _, err := a.cluster.commit(ctx, req, command); err != nil {
 		return nil, err
 	}
-	return s.showObject(ctx, req.name)
+	return a.show(ctx, req.name)
 }
 
-func (s *Server) clearStopped(ctx context.Context, req *request) (any, error) {
-	prefixes := []string{stoppedPrefix(req.name) + string(s.Objects.Self)}
+func (a *objectAPI) clearStopped(ctx context.Context, req *request) (any, error) {
+	prefixes := []string{stoppedPrefix(req.name) + string(a.Objects.Self)}
 	if req.flag("all") {
 		prefixes = []string{stoppedPrefix(req.name), unsurePrefix(req.name)}
 	}
 	if req.invalid != nil {
 		return nil, req.invalid
 	}
-	if err := s.cluster.prepareRead(ctx, req); err != nil {
+	if err := a.cluster.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
 	for _, prefix := range prefixes {
-		if err := s.deleteKeys(ctx, prefix); err != nil {
+		if err := a.deleteKeys(ctx, prefix); err != nil {
 			return nil, err
 		}
 	}
-	return s.showObject(ctx, req.name)
+	return a.show(ctx, req.name)
 }
 
-func (s *Server) deleteKeys(ctx context.Context, prefix string) error {
-	for _, item := range s.Store.List(kv.ListQuery{Prefix: prefix}).Items {
+func (a *objectAPI) deleteKeys(ctx context.Context, prefix string) error {
+	for _, item := range a.Store.List(kv.ListQuery{Prefix: prefix}).Items {
 		command, err := kv.Delete(item.Key, nil)
 		if err != nil {
 			return fmt.Errorf("encode the deletion of %s: %w", item.Key, err)
 		}
-		if _, err := s.cluster.submitOwn(ctx, command); err != nil {
+		if _, err := a.cluster.submitOwn(ctx, command); err != nil {
 			return err
 		}
 	}

@@ -16,17 +16,17 @@ const checkpointLine = 64 << 10
 // objectWatcher streams the history of one object.
 type objectWatcher struct {
 	*watcher
-	server *Server
-	at     object.Position
-	stale  bool   // no leader has to confirm the start
-	stored bool   // the caller knows the lines of kind stored
-	told   uint64 // the number of the newest checkpoint that the caller knows of
-	build  string // of a caller that knows the lines of kind wanted
-	asked  wish   // the last such line
+	objects *objectAPI
+	at      object.Position
+	stale   bool   // no leader has to confirm the start
+	stored  bool   // the caller knows the lines of kind stored
+	told    uint64 // the number of the newest checkpoint that the caller knows of
+	build   string // of a caller that knows the lines of kind wanted
+	asked   wish   // the last such line
 }
 
-func (s *Server) followObject(ctx context.Context, req *request) (any, error) {
-	w := &objectWatcher{watcher: &watcher{req: req}, server: s, at: object.Position{Lineage: req.text("lineage")}}
+func (a *objectAPI) follow(ctx context.Context, req *request) (any, error) {
+	w := &objectWatcher{watcher: &watcher{req: req}, objects: a, at: object.Position{Lineage: req.text("lineage")}}
 	w.stored = req.flag("stored")
 	if _, given := req.query["build"]; given {
 		w.build = req.build()
@@ -42,21 +42,21 @@ func (s *Server) followObject(ctx context.Context, req *request) (any, error) {
 		return nil, badRequest("this call sends lines of JSON, and no server-sent events")
 	}
 	if c := req.query["consistency"]; c != "" && c != "linearizable" {
-		if err := s.cluster.prepareRead(ctx, req); err != nil {
+		if err := a.cluster.prepareRead(ctx, req); err != nil {
 			return nil, err
 		}
 		w.stale = true
 	}
 	// The end of a stream is how the agent learns that a program has ended.
 	key := heldKey{req.name, w.build}
-	s.held.enter(key)
-	defer func() { s.held.leave(key, time.Now()) }()
+	a.held.enter(key)
+	defer func() { a.held.leave(key, time.Now()) }()
 	return nil, w.serve(w.run)
 }
 
 func (w *objectWatcher) run(ctx context.Context) error {
-	s := w.server
-	news := s.cluster.watchLeader(ctx)
+	a := w.objects
+	news := a.cluster.watchLeader(ctx)
 	tellLost := func() error { return w.sendLine(&api.ObjectEvent{Kind: api.KindNoLeader, Number: w.at.Number}) }
 	// Before a leader has confirmed it, this device may have an older state than the caller.
 	if !w.stale {
@@ -64,20 +64,20 @@ func (w *objectWatcher) run(ctx context.Context) error {
 			return err
 		}
 	}
-	cluster, err := s.cluster.id(ctx)
+	cluster, err := a.cluster.id(ctx)
 	if err != nil {
 		return err
 	}
-	w.applied = s.History.newest()
+	w.applied = a.History.newest()
 	mark := object.Mark{Wanted: !w.stale}
 	staleMark := object.Mark{Wanted: w.stale}
 	for {
 		if err := w.awaitSlowReader(ctx); err != nil {
 			return err
 		}
-		o, ok, changed := s.Objects.State.Get(w.req.name)
+		o, ok, changed := a.Objects.State.Get(w.req.name)
 		if !ok {
-			return s.objectRefusal(w.req.name, object.Absent)
+			return a.refusal(w.req.name, object.Absent)
 		}
 		commands, restore := o.After(cluster, w.at)
 		if staleMark.Reached(&o, w.at.Number, restore) {
@@ -132,7 +132,7 @@ func (w *objectWatcher) sendWanted(o *object.Object) error {
 	if w.build == "" {
 		return nil
 	}
-	wanted := w.server.wanted(o.Name)
+	wanted := w.objects.wanted(o.Name)
 	if wanted == w.asked || wanted.Number <= o.Checkpoint.Number {
 		return nil
 	}
@@ -145,7 +145,7 @@ func (w *objectWatcher) sendCheckpoint(lineage string, c object.Checkpoint) erro
 	w.at = object.Position{Lineage: lineage, Number: c.Number}
 	head := api.ObjectEvent{Kind: api.KindCheckpoint, Number: c.Number, Lineage: lineage, Version: c.Version}
 	size := len(c.Data)
-	room := w.server.budget.checkpoints.tryTake(w.req.caller(), size)
+	room := w.req.budget.checkpoints.tryTake(w.req.caller(), size)
 	defer room.free()
 	data := w.checkpointData(c, room)
 	for sent := 0; sent == 0 || sent < size; sent += checkpointLine {
@@ -175,7 +175,7 @@ func (w *objectWatcher) checkpointData(c object.Checkpoint, room *claim) func() 
 	}
 	sum := c.Sum
 	return func() ([]byte, error) {
-		o, _, _ := w.server.Objects.State.Get(w.req.name)
+		o, _, _ := w.objects.Objects.State.Get(w.req.name)
 		if o.Checkpoint.Sum != sum {
 			return nil, tooMany("the checkpoint was replaced before it was sent; follow the object again")
 		}

@@ -23,8 +23,8 @@ func writersPrefix(name string) string { return kv.HiddenPrefix + "writers/" + n
 
 func wishKey(name string) string { return writersPrefix(name) + "wanted" }
 
-func (s *Server) writerKey(key heldKey) string {
-	return writersPrefix(key.name) + string(s.Objects.Self) + "/" + key.build
+func (a *objectAPI) writerKey(key heldKey) string {
+	return writersPrefix(key.name) + string(a.Objects.Self) + "/" + key.build
 }
 
 // wish is what a starting program has asked of the running ones.
@@ -42,15 +42,15 @@ func readHidden[T any](keys *kv.Store, key string) T {
 	return value
 }
 
-func (s *Server) wanted(name string) wish { return readHidden[wish](s.Store, wishKey(name)) }
+func (a *objectAPI) wanted(name string) wish { return readHidden[wish](a.Store, wishKey(name)) }
 
-func (s *Server) writer(key heldKey) api.Writer {
-	return readHidden[api.Writer](s.Store, s.writerKey(key))
+func (a *objectAPI) writer(key heldKey) api.Writer {
+	return readHidden[api.Writer](a.Store, a.writerKey(key))
 }
 
-func (s *Server) writers(name string) []api.Writer {
+func (a *objectAPI) writers(name string) []api.Writer {
 	all := []api.Writer{}
-	for _, item := range s.Store.Present(writersPrefix(name)).Items {
+	for _, item := range a.Store.Present(writersPrefix(name)).Items {
 		var w api.Writer
 		if json.Unmarshal(item.Value, &w) == nil && w.Build != "" {
 			all = append(all, w)
@@ -60,9 +60,9 @@ func (s *Server) writers(name string) []api.Writer {
 }
 
 // recordedUpTo returns the number of the newest command whose outcome the checkpoint or a seal of a record has.
-func (s *Server) recordedUpTo(name string) uint64 {
-	writers := s.writers(name)
-	o, _, _ := s.Objects.State.Get(name)
+func (a *objectAPI) recordedUpTo(name string) uint64 {
+	writers := a.writers(name)
+	o, _, _ := a.Objects.State.Get(name)
 	newest := o.Checkpoint.Number
 	for _, w := range writers {
 		if w.Number <= o.Number() {
@@ -73,8 +73,8 @@ func (s *Server) recordedUpTo(name string) uint64 {
 }
 
 // runningWriter returns the record for a state. Any other kind than a seal leaves the seal of an earlier record.
-func (s *Server) runningWriter(o *object.Object, state *heldState, earlier api.Writer) api.Writer {
-	w := api.Writer{Device: string(s.Objects.Self), Build: state.build, Version: o.Version, Running: true, Number: earlier.Number, Seal: earlier.Seal}
+func (a *objectAPI) runningWriter(o *object.Object, state *heldState, earlier api.Writer) api.Writer {
+	w := api.Writer{Device: string(a.Objects.Self), Build: state.build, Version: o.Version, Running: true, Number: earlier.Number, Seal: earlier.Seal}
 	if state.kind == heldSeal {
 		w.Number = state.at.Number
 		w.Seal = string(state.data)
@@ -84,53 +84,53 @@ func (s *Server) runningWriter(o *object.Object, state *heldState, earlier api.W
 
 // beginWriter stores the record of a running writer. With first, it replaces the wish and the other records, except
 // those with a later seal.
-func (s *Server) beginWriter(ctx context.Context, o *object.Object, state *heldState, first bool) error {
-	if err := s.awaitTurnToStore(ctx); err != nil {
+func (a *objectAPI) beginWriter(ctx context.Context, o *object.Object, state *heldState, first bool) error {
+	if err := a.awaitTurnToStore(ctx); err != nil {
 		return err
 	}
-	defer release(s.held.storing)
-	own := s.writerKey(state.heldKey)
-	others := s.Store.Present(writersPrefix(o.Name)).Items
+	defer release(a.held.storing)
+	own := a.writerKey(state.heldKey)
+	others := a.Store.Present(writersPrefix(o.Name)).Items
 	if !first && len(others) >= maxWriters {
 		return fail(http.StatusConflict, api.CodeConflict, "the object %q has %d writers, which is the limit; give first=true", o.Name, maxWriters)
 	}
 	if !first {
-		return s.putHidden(ctx, own, s.runningWriter(o, state, s.writer(state.heldKey)))
+		return a.putHidden(ctx, own, a.runningWriter(o, state, a.writer(state.heldKey)))
 	}
 	var replaced []string
 	for _, item := range others[:min(len(others), kv.MaxSteps-1)] {
-		if item.Key != own && readHidden[api.Writer](s.Store, item.Key).Number <= state.at.Number {
+		if item.Key != own && readHidden[api.Writer](a.Store, item.Key).Number <= state.at.Number {
 			replaced = append(replaced, item.Key)
 		}
 	}
-	return s.putHidden(ctx, own, s.runningWriter(o, state, api.Writer{}), replaced...)
+	return a.putHidden(ctx, own, a.runningWriter(o, state, api.Writer{}), replaced...)
 }
 
 // storeSeal writes nothing if a record has a seal that is as new.
-func (s *Server) storeSeal(ctx context.Context, o *object.Object, state *heldState, ends bool) error {
-	if s.recordedUpTo(o.Name) >= state.at.Number {
+func (a *objectAPI) storeSeal(ctx context.Context, o *object.Object, state *heldState, ends bool) error {
+	if a.recordedUpTo(o.Name) >= state.at.Number {
 		return nil
 	}
-	w := s.runningWriter(o, state, api.Writer{})
+	w := a.runningWriter(o, state, api.Writer{})
 	w.Running = !ends
-	return s.putHidden(ctx, s.writerKey(state.heldKey), w)
+	return a.putHidden(ctx, a.writerKey(state.heldKey), w)
 }
 
 // endWriter keeps a record only for its seal.
-func (s *Server) endWriter(ctx context.Context, key heldKey) error {
-	w := s.writer(key)
+func (a *objectAPI) endWriter(ctx context.Context, key heldKey) error {
+	w := a.writer(key)
 	if !w.Running {
 		return nil
 	}
-	if o, _, _ := s.Objects.State.Get(key.name); w.Number <= o.Checkpoint.Number {
-		return s.changeHidden(ctx, kv.Operation{Kind: kv.OpDelete, Key: s.writerKey(key)})
+	if o, _, _ := a.Objects.State.Get(key.name); w.Number <= o.Checkpoint.Number {
+		return a.changeHidden(ctx, kv.Operation{Kind: kv.OpDelete, Key: a.writerKey(key)})
 	}
 	w.Running = false
-	return s.putHidden(ctx, s.writerKey(key), w)
+	return a.putHidden(ctx, a.writerKey(key), w)
 }
 
 // putHidden stores a value as JSON, and deletes other keys in the same step.
-func (s *Server) putHidden(ctx context.Context, key string, value any, replaced ...string) error {
+func (a *objectAPI) putHidden(ctx context.Context, key string, value any, replaced ...string) error {
 	data, err := json.Marshal(value)
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", key, err)
@@ -139,15 +139,15 @@ func (s *Server) putHidden(ctx context.Context, key string, value any, replaced 
 	for _, other := range replaced {
 		steps = append(steps, kv.Operation{Kind: kv.OpDelete, Key: other})
 	}
-	return s.changeHidden(ctx, steps...)
+	return a.changeHidden(ctx, steps...)
 }
 
-func (s *Server) changeHidden(ctx context.Context, steps ...kv.Operation) error {
+func (a *objectAPI) changeHidden(ctx context.Context, steps ...kv.Operation) error {
 	command, err := kv.Txn(kv.Transaction{Then: steps})
 	if err != nil {
 		return fmt.Errorf("encode the change of %s: %w", steps[0].Key, err)
 	}
-	applied, err := s.cluster.submitOwn(ctx, command)
+	applied, err := a.cluster.submitOwn(ctx, command)
 	if err != nil {
 		return err
 	}
@@ -156,7 +156,7 @@ func (s *Server) changeHidden(ctx context.Context, steps ...kv.Operation) error 
 		return err
 	}
 	if result.Outcome == kv.StateFull {
-		return s.objectRefusal("", object.StateFull)
+		return a.refusal("", object.StateFull)
 	}
 	return nil
 }

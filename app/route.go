@@ -9,6 +9,8 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/access"
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/app/object"
 	"github.com/edgeraft/edgeraft/app/queue"
 )
 
@@ -66,6 +68,24 @@ func onQueue(serve handlerOf[*queueAPI]) handler {
 	})
 }
 
+// onObjects returns a handler that passes a call to the objectAPI, even if Config.Objects is nil.
+func onObjects(serve handlerOf[*objectAPI]) handler {
+	return func(s *Server, ctx context.Context, req *request) (any, error) { return serve(s.objects, ctx, req) }
+}
+
+// onObject checks the name before it calls serve.
+func onObject(serve handlerOf[*objectAPI]) handler {
+	return func(s *Server, ctx context.Context, req *request) (any, error) {
+		if s.Objects == nil {
+			return nil, fail(http.StatusNotFound, api.CodeNotFound, "this agent has no replicated objects")
+		}
+		if lock.CheckName(req.name) != nil {
+			return nil, badRequest("the name %.80q must have 1 to %d letters, digits, or one of _ . @ -, and not begin with . @ or -", req.name, object.MaxNameBytes)
+		}
+		return serve(s.objects, ctx, req)
+	}
+}
+
 // maxBody returns the size limit of the endpoint's body.
 func (e endpoint) maxBody(s *Server) int {
 	if e.body == nil {
@@ -74,8 +94,10 @@ func (e endpoint) maxBody(s *Server) int {
 	return e.body(s)
 }
 
-func valueBody(s *Server) int { return s.MaxValueBytes }
-func smallBody(*Server) int   { return maxSmallBody }
+func valueBody(s *Server) int    { return s.MaxValueBytes }
+func smallBody(*Server) int      { return maxSmallBody }
+func handoverBody(*Server) int   { return api.SmallStateBytes }
+func checkpointBody(*Server) int { return object.MaxCheckpointBytes }
 
 // fixedPaths has the calls with a fixed path.
 var fixedPaths = map[string][]endpoint{
@@ -102,7 +124,7 @@ var fixedPaths = map[string][]endpoint{
 	},
 	"/v1/probe":      {{method: http.MethodPost, params: []string{"timeout"}, serve: (*Server).probe}},
 	"/v1/locks":      {{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: anyGrant, serve: (*Server).listLocks}},
-	"/v1/objects":    {{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: anyGrant, serve: (*Server).listObjects}},
+	"/v1/objects":    {{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: anyGrant, serve: onObjects((*objectAPI).list)}},
 	"/v1/queues":     {{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: anyGrant, serve: onQueues((*queueAPI).list)}},
 	"/v1/transfer":   {{method: http.MethodPost, params: []string{"timeout"}, serve: (*Server).transfer}},
 	"/v1/init":       {{method: http.MethodPost, params: []string{"anyway", "timeout"}, repeatable: true, serve: (*Server).found}},
@@ -178,25 +200,25 @@ var serviceCalls = []endpoint{
 // objectCalls has the calls on one replicated object, by the part of the path after the name.
 var objectCalls = map[string][]endpoint{
 	"": {
-		{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: named(access.Object), serve: onObject((*Server).getObject)},
-		{method: http.MethodPut, params: []string{"version", "encoding", "timeout"}, right: named(access.Object), serve: onObject((*Server).openObject)},
-		{method: http.MethodDelete, params: []string{"timeout"}, keyed: true, right: named(access.Object), serve: onObject((*Server).deleteObject)},
+		{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: named(access.Object), serve: onObject((*objectAPI).get)},
+		{method: http.MethodPut, params: []string{"version", "encoding", "timeout"}, right: named(access.Object), serve: onObject((*objectAPI).open)},
+		{method: http.MethodDelete, params: []string{"timeout"}, keyed: true, right: named(access.Object), serve: onObject((*objectAPI).delete)},
 	},
-	"append": {{method: http.MethodPost, params: []string{"version", "timeout"}, body: valueBody, keyed: true, right: named(access.Object), serve: onObject((*Server).appendToObject)}},
-	"follow": {{method: http.MethodGet, params: []string{"lineage", "after", "stored", "build", "consistency", "timeout"}, exempt: true, right: named(access.Object), serve: onObject((*Server).followObject)}},
+	"append": {{method: http.MethodPost, params: []string{"version", "timeout"}, body: valueBody, keyed: true, right: named(access.Object), serve: onObject((*objectAPI).append)}},
+	"follow": {{method: http.MethodGet, params: []string{"lineage", "after", "stored", "build", "consistency", "timeout"}, exempt: true, right: named(access.Object), serve: onObject((*objectAPI).follow)}},
 	"checkpoint": {{method: http.MethodPut, params: []string{"lineage", "number", "later", "timeout"}, body: checkpointBody, upload: true,
-		right: named(access.Object), serve: onObject((*Server).storeCheckpoint)}},
+		right: named(access.Object), serve: onObject((*objectAPI).storeCheckpoint)}},
 	"checked": {{method: http.MethodPut, params: []string{"lineage", "number", "sha256", "timeout"}, body: smallBody,
-		right: named(access.Object), serve: onObject((*Server).noteChecked)}},
-	"seal": {{method: http.MethodPut, params: []string{"lineage", "number", "timeout"}, body: smallBody, right: named(access.Object), serve: onObject((*Server).holdSeal)}},
+		right: named(access.Object), serve: onObject((*objectAPI).noteChecked)}},
+	"seal": {{method: http.MethodPut, params: []string{"lineage", "number", "timeout"}, body: smallBody, right: named(access.Object), serve: onObject((*objectAPI).holdSeal)}},
 	"writer": {{method: http.MethodPut, params: []string{"lineage", "number", "build", "has", "first", "now", "timeout"}, body: handoverBody,
-		right: named(access.Object), serve: onObject((*Server).handOver)}},
-	"writers": {{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: named(access.Object), serve: onObject((*Server).listWriters)}},
-	"wanted":  {{method: http.MethodPut, params: []string{"number", "whole", "timeout"}, right: named(access.Object), serve: onObject((*Server).want)}},
-	"unsure":  {{method: http.MethodPut, params: []string{"timeout"}, body: smallBody, right: named(access.Object), serve: onObject((*Server).reportUnsure)}},
+		right: named(access.Object), serve: onObject((*objectAPI).handOver)}},
+	"writers": {{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: named(access.Object), serve: onObject((*objectAPI).listWriters)}},
+	"wanted":  {{method: http.MethodPut, params: []string{"number", "whole", "timeout"}, right: named(access.Object), serve: onObject((*objectAPI).want)}},
+	"unsure":  {{method: http.MethodPut, params: []string{"timeout"}, body: smallBody, right: named(access.Object), serve: onObject((*objectAPI).reportUnsure)}},
 	"stopped": {
-		{method: http.MethodPut, params: []string{"timeout"}, body: smallBody, right: named(access.Object), serve: onObject((*Server).reportStopped)},
-		{method: http.MethodDelete, params: []string{"all", "timeout"}, right: named(access.Object), serve: onObject((*Server).clearStopped)},
+		{method: http.MethodPut, params: []string{"timeout"}, body: smallBody, right: named(access.Object), serve: onObject((*objectAPI).reportStopped)},
+		{method: http.MethodDelete, params: []string{"all", "timeout"}, right: named(access.Object), serve: onObject((*objectAPI).clearStopped)},
 	},
 }
 

@@ -45,6 +45,7 @@ type Server struct {
 
 	cluster *gateway
 	queues  *queueAPI
+	objects *objectAPI
 
 	main     *apiSocket
 	budget   *budget
@@ -54,7 +55,6 @@ type Server struct {
 	// The holder of the slot in restores owns it.
 	unfinished []byte
 
-	held      *heldStates
 	jobs      jobClock
 	keyedInit keyedInit
 	askedPuts askedPuts
@@ -79,7 +79,6 @@ func New(c Config) *Server {
 		budget:      newBudget(),
 		backups:     make(chan struct{}, 1),
 		restores:    make(chan struct{}, 1),
-		held:        newHeldStates(),
 		stopping:    stopping,
 		endWatchers: endWatchers,
 
@@ -87,6 +86,7 @@ func New(c Config) *Server {
 	}
 	s.cluster = newGateway(&s.Config, &s.refused)
 	s.queues = newQueueAPI(&s.Config, s.cluster)
+	s.objects = newObjectAPI(&s.Config, s.cluster)
 	return s
 }
 
@@ -103,7 +103,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	defer s.endWatchers()
-	tasks.Go(func() { s.storeWhenDue(s.stopping) })
+	s.objects.start(s.stopping, &tasks)
 	tasks.Go(func() { s.timeJobs(s.stopping) })
 	tasks.Go(func() { s.keepCommandsOnDemand(s.stopping) })
 	s.queues.start(s.stopping, &tasks)
@@ -130,6 +130,10 @@ func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler
 
 // DescribeOutbox returns the outbox as the status shows it.
 func (s *Server) DescribeOutbox() (shown api.Outbox) { return s.queues.describeOutbox() }
+
+// StoreHeldStates stores the states that programs have handed over, or gives up when ctx ends. The agent
+// calls it before it stops. Writers can hand over nothing afterwards.
+func (s *Server) StoreHeldStates(ctx context.Context) { s.objects.closeHeld(ctx) }
 
 func (s *Server) httpServer(base context.Context, handler http.Handler) *http.Server {
 	return &http.Server{

@@ -14,9 +14,10 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// shares has a gate for each resource of the cluster that one program could use up.
+// shares has a gate for each resource of the cluster that one program could use up. queueAPI and objectAPI have
+// their own gates.
 type shares struct {
-	keys, sessions, locks, objects fair.Gate
+	keys, sessions, locks fair.Gate
 
 	keysRefusedUntil atomic.Uint64 // a cluster time
 	nextRaise        atomic.Uint64 // the cluster time before which a lack of room does not ask the members again
@@ -27,7 +28,6 @@ func newShares() *shares {
 		keys:     fair.Gate{Pool: fair.Keys},
 		sessions: fair.Gate{Pool: fair.Sessions},
 		locks:    fair.Gate{Pool: fair.Locks},
-		objects:  fair.Gate{Pool: fair.Objects},
 	}
 }
 
