@@ -33,12 +33,8 @@ type queueAPI struct {
 
 func newQueueAPI(c *Config, cluster *gateway) *queueAPI {
 	return &queueAPI{
-		Config:      c,
-		cluster:     cluster,
-		workers:     newWorkers(c.Queues),
-		outbox:      c.Outbox.open(),
-		queueShares: fair.Gate{Pool: fair.Queues},
-		byteShares:  fair.Gate{Pool: fair.JobBytes},
+		Config: c, cluster: cluster, workers: newWorkers(c.Queues), outbox: c.Outbox.open(),
+		queueShares: fair.Gate{Pool: fair.Queues}, byteShares: fair.Gate{Pool: fair.JobBytes},
 	}
 }
 

@@ -19,6 +19,8 @@ const (
 	tendRetry = time.Second
 	// advanceLag leaves a job that is due to the take of an idle worker, which spares a write. It is in milliseconds.
 	advanceLag = raft.Time(500)
+	// levelWait is how long a call waits for a level that it can do without.
+	levelWait = 500 * time.Millisecond
 )
 
 // workers is the agent's own state for the workers of queues.
@@ -37,6 +39,27 @@ func newWorkers(queues *queue.App) *workers {
 	return w
 }
 
+// upgradeOnDemand raises the level once a program has used a queue, step by step as all members know each level.
+// Until then queues go by the rules that all members have.
+func (q *queueAPI) upgradeOnDemand(ctx context.Context) {
+	q.cluster.raiseOnDemand(ctx, lock.LevelWorkers, q.workers.used, func() {})
+	q.cluster.raiseOnDemand(ctx, lock.LevelBatches, always, q.workers.endFirstTry)
+}
+
+// wantNewestRules lets the first calls on queues wait a moment for the newest rules.
+func (q *queueAPI) wantNewestRules(ctx context.Context) {
+	if q.Locks.State().Level() >= lock.LevelBatches {
+		return
+	}
+	acquire(q.workers.used)
+	select {
+	case <-q.workers.firstTry:
+	case <-time.After(levelWait):
+		q.workers.endFirstTry()
+	case <-ctx.Done():
+	}
+}
+
 // hearHolder notes a call that names a lock. It must come before the call waits for anything.
 func (q *queueAPI) hearHolder(held lock.Held) {
 	if q.Queues != nil && q.Locks.State().Holds(held.Name, held.Token) {
@@ -50,7 +73,7 @@ func (q *queueAPI) hearWorker(token, applied raft.Index) {
 	}
 }
 
-// reportParting proposes the last signs of life of a worker that releases its lock.
+// reportParting tells the cluster which jobs a worker has begun, before the worker releases its lock.
 func (q *queueAPI) reportParting(ctx context.Context, token raft.Index) {
 	if q.Queues != nil {
 		_ = q.proposeOwn(ctx, q.workers.Parting(token)) // without it, the job gets one more attempt
