@@ -12,9 +12,9 @@ import (
 	"github.com/edgeraft/edgeraft/app/kv"
 )
 
-// gateway is the way to the cluster that all calls share. It confirms reads (leaderwatch.go), commits commands
-// (idempotency.go, fence.go), admits them within their user's share (shares.go), and raises the level (level.go).
-// It owns the state of admission and the cached ID of the cluster.
+// gateway is the way to the cluster for Server, queueAPI and objectAPI. It confirms reads (leaderwatch.go), commits
+// commands (idempotency.go, fence.go), admits them within their user's share (shares.go), and raises the level
+// (level.go). It owns the state of admission and the cached ID of the cluster.
 type gateway struct {
 	*Config // a pointer, because the owner of a Server may set its fields after New
 

@@ -25,7 +25,7 @@ type Objects struct {
 }
 
 // objectAPI serves the calls on replicated objects. It owns the states that this device's programs have handed over,
-// the records of their writers, and the shares of objects. The objects themselves are in Config.Objects.
+// and the shares of objects. The objects themselves are in Config.Objects, and the records of writers in Config.Store.
 type objectAPI struct {
 	*Config
 	cluster *gateway

@@ -143,7 +143,7 @@ func (f *forwarder) proposePlan(ctx context.Context, line outbox.Line, plan outb
 		return result, fmt.Errorf("%w: a batch, or a job with a time or an order, waits until all members run and are upgraded; see edgeraft members list", ErrUpgradeNeeded)
 	}
 	c := puts[0]
-	if err := f.cluster.useLevel(ctx, c.Level()); err != nil { // change would report that a program was refused
+	if err := f.cluster.useLevel(ctx, c.Level()); err != nil { // f.change would report that a program was refused
 		return result, err
 	}
 	if plan.Known {
