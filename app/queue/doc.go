@@ -55,16 +55,16 @@
 //
 // # The code around this package
 //
-//	app/queue_put.go                    put
-//	app/handle_batch.go                 the values of a batch
-//	app/queue_take.go                   take
-//	app/queue_attempt.go                the reports of a worker
-//	app/queue_api.go                    list, retry and drop
-//	app/queue_tend.go                   what the agent proposes by itself
-//	app/queue_outbox.go                 a put through the outbox
-//	app/queue_forward.go                from the outbox to the cluster
-//	app/stamp                           deadlines
-//	app/lock/session.go                 sessions
-//	app/client/held/work.go             the loop of a worker
+//	app/queue_put.go                     put
+//	app/handle_batch.go                  the values of a batch
+//	app/queue_take.go                    take
+//	app/queue_attempt.go                 the reports of a worker
+//	app/queue_api.go                     list, retry and drop
+//	app/queue_tend.go                    what the agent proposes by itself
+//	app/queue_outbox.go                  a put through the outbox
+//	app/queue_forward.go                 from the outbox to the cluster
+//	app/stamp                            deadlines
+//	app/lock/session.go                  sessions
+//	app/client/held/work.go              the loop of a worker
 //	internal/failover/runner/worker.go   runs the command of `edgeraft queue work`
 package queue

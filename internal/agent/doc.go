@@ -9,6 +9,16 @@
 // named Offline change the files of a device on which no agent runs. They do the same as the
 // requests of that name to the socket. A command of root first calls ActAsOwner.
 //
+// # Where things are
+//
+//	program*.go                  the state machine of a Go program that embeds the agent
+//	level*.go                    which replicated commands the cluster may use
+//	identity.go, twins.go        a new identity; two devices with one
+//	second_cluster.go, name.go   when `init` refuses; the name of a member
+//	reach.go, absence.go         which devices reach each other; whether the owner of a short lease is off
+//	page.go                      when the web page is open
+//	platform.go                  what the simulation in internal/test/agentsim replaces
+//
 // # Damaged storage
 //
 // A device whose database is damaged or gone must not continue under its old ID: it may have

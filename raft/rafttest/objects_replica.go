@@ -13,7 +13,7 @@ import (
 const objectCluster = "sim"
 
 // replica is a program with a replicated object, together with the requests that
-// the agent serves for it (app/watch_object.go, app/handle_checkpoint.go).
+// the agent serves for it (app/object_watch.go, app/object_checkpoint.go).
 type replica struct {
 	w    *objectWorld
 	id   int

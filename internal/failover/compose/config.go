@@ -1,8 +1,3 @@
-// Package compose runs an unchanged Compose project as a resource of a service.
-//
-// `docker compose config` resolves the user's files. The accepted copy of its output differs in three
-// settings of each container: it lives in the slice of the service, Docker never restarts it, and it has
-// a label. Containers are stopped, not removed, so they keep their anonymous volumes.
 package compose
 
 import (

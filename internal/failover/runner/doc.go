@@ -13,6 +13,9 @@
 // or killed. The guard then also frees the lock, so that the other devices need not wait for the
 // TTL. If the wrapper and the guard are both stopped, the watchdog of systemd ends the program.
 //
+// In the wrapper, the driver's goroutine owns the lease.Machine, the program and the virtual IP. Requests and health
+// checks run beside it, and send it events. The Reporter has a goroutine that sends the newest report to the agent.
+//
 // The supervisor of a service uses the same loop with a Workload, which brings its own guard.
 //
 // The wrapper and the guard read CLOCK_BOOTTIME, which all processes of a device share.

@@ -1,11 +1,3 @@
-// Package supervisor runs one service on this device whenever the device holds its lock.
-//
-// A supervisor is a systemd unit that runs as root, and a client of the agent's socket. It follows the
-// cluster's definition as far as root has accepted it. While the service should run and this device could
-// run it, package runner competes for the lock, and starts a run of the workload under it: files, virtual
-// IP, units and Compose project, in this order. Package fence ends the run if the supervisor cannot.
-//
-// Package reconcile decides which parts run, and the keeper carries that out.
 package supervisor
 
 import (

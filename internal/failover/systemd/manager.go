@@ -1,5 +1,3 @@
-// Package systemd starts, stops and watches the units of a service through D-Bus
-// (org.freedesktop.systemd1(5)), and writes the unit files that put them under a supervisor.
 package systemd
 
 import (

@@ -1,20 +1,3 @@
-// Package replica makes folders follow a lock. Each device that can run the program has them
-// as plain files. The holder sends the changed blocks once a second, and the cluster stores only which
-// devices are current. docs/reference/data-rules.md states the guarantees.
-//
-// This package connects its parts to the agent and to the lease loop:
-//
-//	capture    on the holder: versions of the live folders
-//	stream     the protocol between the holder and one standby
-//	store      on each device: the folders, their hashes, and the order of all writes
-//	origin     the stored state of a store and its transitions, without I/O
-//	archive    tar files for export and import
-//
-// Beside this package, takeover has the rules for who may start, tree the entries and their hashes, journal the
-// versions that the folders of a standby do not have yet, and saved the saved states.
-//
-// A standby asks the holder for a stream (standby.go), and the holder runs one sender for each (tenure.go).
-// admit.go decides whether this device may start, and peers.go asks what the others have.
 package replica
 
 import (
