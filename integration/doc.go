@@ -7,7 +7,8 @@
 //	systemd    services and the Debian package, on devices with a real systemd
 //	guest      the package in an ARM guest with a kernel of its own
 //
-// The files harness_*_test.go have the equipment that only the tests of their folder need. The rest is shared:
+// In the first three folders, the files harness_*_test.go have the equipment that only the tests of that folder need.
+// In systemd and guest, it is in the files that are no tests. The rest is shared:
 //
 //	harness    agents, clusters, a broker and load, for the first three folders
 //	lab        the network and its faults, processes, disks, and the binaries of earlier releases

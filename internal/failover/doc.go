@@ -4,8 +4,8 @@
 // rights, and imports none of them. What it must know of services is in package service.
 //
 // This package has what they share: the definition that root has accepted (Accepted), the interface to systemd and Docker
-// (Resource), the rules for images (images.go) and for the return after a reboot (home.go), and the folders that no
-// option may name (folders.go).
+// (Resource), the record of the images that have used the data (images.go), the return after a reboot (home.go), and the
+// folders that no option may name (folders.go).
 //
 // # A program under a lock
 //
@@ -22,7 +22,7 @@
 //	fence        the gate, slice and guard, which end or freeze a service without a lease
 //	systemd      the resource for units
 //	compose      the resource for a Compose project; keytable.go has the keys that it accepts
-//	profile      describes a service on one device, and compares a standby with the holder
+//	profile      describes a service on one device, and compares a standby with the holder; version.go orders images
 //	conffile     reads the configuration files of a service, for its profile
 //	fetch        the Compose files that a standby takes from its holder
 //	dpkg         asks the package database about the program of a unit
