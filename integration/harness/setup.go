@@ -91,6 +91,7 @@ func PeersOf(n int) []string {
 	return []string{"EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=" + strings.Join(all, ",")}
 }
 
+// LoneAgent starts a cluster of one device on a virtual network.
 func LoneAgent(t *testing.T) *Agent {
 	a := NewAgent(t, lab.New(t, 1), 1, "EDGERAFT_DISCOVERY=off")
 	a.Start()
