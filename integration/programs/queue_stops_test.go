@@ -72,7 +72,7 @@ func TestQueueJobUsesTheCommandLine(t *testing.T) {
 func TestQueueTellsWorkerOfDroppedJob(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "node", "nodejs")
-	const script = `import { work } from '../examples/node/edgeraft.mjs';
+	const script = `import { work } from '../../examples/node/edgeraft.mjs';
 		await work('water', async (job) => {
 			console.log('working');
 			while (!job.isLost()) await new Promise((resolve) => setTimeout(resolve, 10));
