@@ -3,7 +3,6 @@ package agent_test
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -32,22 +31,28 @@ func TestHeldStateIsStoredAndAnnounced(t *testing.T) {
 	p := s.foundPackaged(0)
 	_, err := p.socket.OpenObject(s.ctx, "o", "", 1)
 	s.check(err)
-	var at api.Position
-	done := errors.New("done")
-	err = p.socket.FollowObject(s.ctx, "o", client.FollowObjectOptions{Stored: true}, func(e api.ObjectEvent) error {
-		switch e.Kind {
-		case api.KindCurrent:
-			at = p.hold("one")
-		case api.KindStored:
-			if e.Number != at.Number || e.SHA256 != fmt.Sprintf("%x", sha256.Sum256([]byte("one"))) {
-				t.Errorf("after the state at %d: %+v", at.Number, e)
+	// The stream stays open, because the agent stores what it holds as soon as it notices the end of one.
+	events := make(chan api.ObjectEvent, 100)
+	go func() {
+		defer close(events)
+		_ = p.socket.FollowObject(s.ctx, "o", client.FollowObjectOptions{Stored: true}, func(e api.ObjectEvent) error {
+			events <- e
+			return nil
+		})
+	}()
+	await := func(kind string) api.ObjectEvent {
+		for e := range events {
+			if e.Kind == kind {
+				return e
 			}
-			return done
 		}
-		return nil
-	})
-	if !errors.Is(err, done) {
-		t.Fatal(err)
+		t.Fatalf("the stream has ended without an event of the kind %s", kind)
+		return api.ObjectEvent{}
+	}
+	await(api.KindCurrent)
+	at := p.hold("one")
+	if e := await(api.KindStored); e.Number != at.Number || e.SHA256 != fmt.Sprintf("%x", sha256.Sum256([]byte("one"))) {
+		t.Errorf("after the state at %d: %+v", at.Number, e)
 	}
 
 	at = p.hold("two")

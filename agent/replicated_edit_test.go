@@ -164,12 +164,25 @@ func TestDifferenceIsReportedOnce(t *testing.T) {
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	state := &account{}
-	wrong := s.open(p.socket, agent.JSON(state, state.withFee(1)), replicated.Options{})
+	applying := make(chan struct{})
+	stored := make(chan struct{})
+	// The right checkpoint is stored while the program applies the command. Afterwards its own state could be first.
+	apply := func(e raft.Entry) []byte {
+		select {
+		case applying <- struct{}{}:
+			<-stored
+		case <-t.Context().Done():
+		}
+		return state.withFee(1)(e)
+	}
+	wrong := s.open(p.socket, agent.JSON(state, apply), replicated.Options{})
 	for sum := 1; sum <= 3; sum++ {
 		at, err := p.socket.Append(s.ctx, "o", 1, []byte("1"))
 		s.check(err)
-		s.check(wrong.Read(s.ctx, func() {}))
-		s.check(p.socket.StoreCheckpoint(s.ctx, "o", at.Position, fmt.Appendf(nil, `{"Sum":%d}`, sum)))
+		<-applying
+		err = p.socket.StoreCheckpoint(s.ctx, "o", at.Position, fmt.Appendf(nil, `{"Sum":%d}`, sum))
+		stored <- struct{}{}
+		s.check(err)
 		p.until("the state of the checkpoint", func(api.Status) (taken bool) {
 			s.check(wrong.ReadStale(func() { taken = state.Sum == sum }))
 			return taken
