@@ -42,7 +42,7 @@ func TestBatchIsStoredWholeOrNotAtAll(t *testing.T) {
 		stored += MaxBatchJobs
 	}
 	d.equal(d.queues.Summaries()[0].Waiting, stored)
-	d.equal(d.queues.Summaries()[0].Bytes, large.Cost()*stored/MaxBatchJobs)
+	d.equal(d.queues.Summaries()[0].Bytes, large.Cost()*(stored/MaxBatchJobs))
 	d.equal(d.do(batchOf("a b")).Outcome, OK)
 
 	large.More = append(large.More, nil)
