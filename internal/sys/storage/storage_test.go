@@ -131,7 +131,7 @@ func TestANewOverlayIsAnotherInstance(t *testing.T) {
 	}
 }
 
-// This file system has unnamed files, but can change the mode only of a named one.
+// Some FUSE file systems have unnamed files, but can change the mode only of a named one.
 func TestFUSEIsTriedWithANamedFile(t *testing.T) {
 	testenv.FUSE(t)
 	dir := t.TempDir()
@@ -140,7 +140,13 @@ func TestFUSEIsTriedWithANamedFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer share.Unmount()
-	if v := Judge(dir); len(v.Loses) > 0 {
+	v := Judge(dir)
+	if len(v.Loses) > 0 {
 		t.Errorf("it loses %q", v.Loses)
+	}
+	// This share has no unnamed files, so a folder that has them stands in for it.
+	if file, err := v.openUnnamed(t.TempDir()); err == nil {
+		file.Close()
+		t.Errorf("it tries an unnamed file on %s", v.Mount.Type)
 	}
 }
