@@ -10,7 +10,7 @@ from typing import Any, Callable, TypeVar
 from ._lease import clock
 
 T = TypeVar("T")
-PARTING_SECONDS = 3.0  # for which a program that leaves waits for the cluster; after that, the TTL does the job
+EXIT_WAIT_SECONDS = 3.0  # for which a program that leaves waits for the cluster; after that, the TTL does the job
 
 _running: set[Background] = set()
 
@@ -80,6 +80,6 @@ def _end_all() -> None:
     ours = [background for background in _running.copy() if not background.is_inherited()]
     for background in ours:
         background.at_exit()
-    deadline = clock() + PARTING_SECONDS
+    deadline = clock() + EXIT_WAIT_SECONDS
     for background in ours:
         background.thread.join(max(deadline - clock(), 0))

@@ -18,10 +18,10 @@ from ._runner import Runner
 from ._text import Text
 
 
-class Haste(IntEnum):
-    NONE = 0
-    CHECKED_WITHOUT_TIME = 1
-    UNCHECKED = 2
+class Checking(IntEnum):
+    WITHIN_BUDGET = 0
+    OVER_BUDGET = 1
+    SKIPPED = 2
 
 
 class Burst:
@@ -31,9 +31,9 @@ class Burst:
         self._machine = machine
         self._runner = runner
         self._notices = notices
-        self._haste = Haste.NONE
+        self._checking = Checking.WITHIN_BUDGET
         self._repeats: dict[str, bool] = {}  # by the name of a command, once that is known
-        self._waypoints: dict[Step, bytes | None] = {}  # the state after the first call of each command
+        self._first_call_states: dict[Step, bytes | None] = {}  # the state after the first call of each command
         self._copy: object = None
         self._copy_data: bytes | None = None
         self._copy_blocks = Blocks(machine.codec)
@@ -45,49 +45,49 @@ class Burst:
         """Begins a burst, or goes on with it. It runs nothing if the steps must wait for an outcome."""
         runner = self._runner
         have_repeated = all(self._repeats.get(step.name) for step in [*runner.ahead, *steps])
-        if runner.ahead and self._haste is Haste.UNCHECKED and not have_repeated:
+        if runner.ahead and self._checking is Checking.SKIPPED and not have_repeated:
             return
-        runner.sample.undo_stray_change(thorough=True)
+        runner.baseline.undo_stray_change(thorough=True)
         if not runner.ahead:
             runner.align(before)
-            self._haste = Haste.NONE
-            self._waypoints = {}
+            self._checking = Checking.WITHIN_BUDGET
+            self._first_call_states = {}
         has_new_command = not have_repeated and not {step.name for step in steps} <= {step.name for step in runner.ahead}
-        if self._haste is not Haste.UNCHECKED and not runner.sample.is_affordable():
-            self._hurry(before, have_repeated=have_repeated)
+        if self._checking is not Checking.SKIPPED and not runner.baseline.is_affordable():
+            self._handle_spent_budget(before, have_repeated=have_repeated)
         for step in steps:
             runner.run_all([step])
             if step not in runner.ahead:
                 break
-            if self._haste is Haste.UNCHECKED:  # a clock or a file has had no time to change
+            if self._checking is Checking.SKIPPED:  # a clock or a file has had no time to change
                 self._machine.run(self._copy, step)
-        if self._haste is not Haste.UNCHECKED or runner.sample.is_affordable():
-            runner.sample.try_encode()
+        if self._checking is not Checking.SKIPPED or runner.baseline.is_affordable():
+            runner.baseline.try_encode()
         if has_new_command:  # a later call may overwrite what it has read from a clock
-            self._waypoints[steps[-1]] = runner.sample.data
+            self._first_call_states[steps[-1]] = runner.baseline.data
         runner.shown = self._machine.target if runner.ahead else None
 
     def check(self, before: State, *, may_learn: bool) -> None:
         """Is called before the outcome is made."""
-        if self._haste is Haste.NONE or (self._haste is Haste.CHECKED_WITHOUT_TIME and not may_learn):
+        if self._checking is Checking.WITHIN_BUDGET or (self._checking is Checking.OVER_BUDGET and not may_learn):
             return
-        self._runner.sample.undo_stray_change(thorough=True)
+        self._runner.baseline.undo_stray_change(thorough=True)
         steps = list(self._runner.ahead)
-        repeats = self._copy_agrees() if self._haste is Haste.UNCHECKED else self._repeats_on_copy(before, steps)
+        repeats = self._copy_agrees() if self._checking is Checking.SKIPPED else self._repeats_on_copy(before, steps)
         self._repeats.update((step.name, repeats) for step in steps)
-        if self._haste is Haste.UNCHECKED and not repeats:
+        if self._checking is Checking.SKIPPED and not repeats:
             self._notices.report(f"the commands {steps[0].number} to {steps[-1].number} do not explain the state: code outside of a command has "
                                  "changed it, or a command depends on something else at times. The state is stored as callers saw it")
-        self._haste = Haste.NONE
+        self._checking = Checking.WITHIN_BUDGET
 
-    def _hurry(self, before: State, *, have_repeated: bool) -> None:
+    def _handle_spent_budget(self, before: State, *, have_repeated: bool) -> None:
         """Is called right after a look, so the copy begins without a stray change."""
-        data = self._runner.sample.data
+        data = self._runner.baseline.data
         if have_repeated and data is not None:
             self._load_copy(data, before.version)
-            self._haste = Haste.UNCHECKED
+            self._checking = Checking.SKIPPED
         else:
-            self._haste = Haste.CHECKED_WITHOUT_TIME
+            self._checking = Checking.OVER_BUDGET
 
     def _load_copy(self, data: bytes, version: int) -> None:
         if self._copy_data != data:
@@ -98,7 +98,7 @@ class Burst:
         self._load_copy(before.text.data, before.version)
         for step in steps:
             self._machine.run(self._copy, step)
-            if step in self._waypoints and self._encode_copy() != self._waypoints[step]:
+            if step in self._first_call_states and self._encode_copy() != self._first_call_states[step]:
                 return False
         return self._copy_agrees()
 
@@ -106,7 +106,7 @@ class Burst:
         """What reads have cached does not count."""
         machine = self._machine
         self._copy_data = data = self._encode_copy()
-        return data is not None and (data == self._runner.sample.try_encode() or all(map(machine.is_cache, machine.changes(data))))
+        return data is not None and (data == self._runner.baseline.try_encode() or all(map(machine.is_cache, machine.changes(data))))
 
     def _encode_copy(self) -> bytes | None:
         try:

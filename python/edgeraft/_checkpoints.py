@@ -7,7 +7,7 @@ from typing import NamedTuple
 from ._agent import Query
 from ._item import Error
 from ._remote import Remote
-from ._signal import Signal
+from ._synchronization import Condition
 from ._text import Text
 
 # After these codes a checkpoint is offered again, with pauses in seconds. Each offer may write to the cards.
@@ -31,9 +31,9 @@ class Checkpoint(NamedTuple):
 class Checkpoints:
     """The guard of `signal` protects the fields."""
 
-    def __init__(self, remote: Remote, signal: Signal) -> None:
+    def __init__(self, remote: Remote, condition: Condition) -> None:
         self._remote = remote
-        self._signal = signal
+        self._condition = condition
         self._unsent: Checkpoint | None = None  # the newest one that is due
         self.last_text: Text | None = None  # of that, also after it is sent
         self._no_room = False  # the cluster had none for the last one
@@ -54,24 +54,24 @@ class Checkpoints:
     async def run(self) -> None:
         pause = FIRST_ROOM_PAUSE
         while True:
-            await self._signal.when(lambda: self._unsent is not None, None)
+            await self._condition.when(lambda: self._unsent is not None, None)
             sending = self._unsent
             assert sending
             code = await store(self._remote, sending)
-            with self._signal.guard:
+            with self._condition.guard:
                 self._no_room = code in NO_ROOM  # an object whose commands are at their limit gets no later checkpoint
                 if self._unsent is sending and not self._no_room and code != "again":
                     self._unsent = None
-            self._signal.wake()
+            self._condition.wake()
             if self._no_room:
-                await self._signal.sleep(pause)
+                await self._condition.sleep(pause)
             pause = min(2 * pause, LAST_ROOM_PAUSE) if self._no_room else FIRST_ROOM_PAUSE
 
 
 async def store(remote: Remote, checkpoint: Checkpoint) -> str:
     """Returns the code of a refusal, "again" without an answer, or ""."""
     try:
-        await remote.vouch(checkpoint.position(), checkpoint.text.data)
+        await remote.mark_checked(checkpoint.position(), checkpoint.text.data)
         if not checkpoint.is_stored:
             await remote.store(checkpoint.position(), checkpoint.text.data)
     except Error as error:

@@ -33,10 +33,10 @@ def name_of(kind: type) -> str:
     return kind.__qualname__.rpartition("<locals>.")[2]
 
 
-def is_own(module: str | None, home: type, file: str | None = None) -> bool:
+def is_own(module: str | None, object_class: type, file: str | None = None) -> bool:
     """Returns whether a module belongs to the program that has the class `home`, rather than to a library."""
     package = (module or "").partition(".")[0]
-    if package in (home.__module__.partition(".")[0], "__main__"):
+    if package in (object_class.__module__.partition(".")[0], "__main__"):
         return True
     file = file or getattr(sys.modules.get(module or ""), "__file__", None)
     return bool(file) and package != "edgeraft" and not str(file).startswith(STANDARD_LIBRARY) and "-packages" not in str(file)
@@ -53,8 +53,8 @@ def enclosed(function: FunctionType) -> Iterator[Any]:
 class Classes:
     """Finds classes and the factories of defaultdicts by name."""
 
-    def __init__(self, home: type, extra: Iterable[type], first: dict[str, Any]) -> None:
-        self._home = home
+    def __init__(self, object_class: type, extra: Iterable[type], first: dict[str, Any]) -> None:
+        self._object_class = object_class
         self._known: dict[str, type] = {}
         self._factories: dict[str, Any] = dict(PLAIN_FACTORIES)
         self._extra = list(extra)
@@ -94,7 +94,7 @@ class Classes:
 
     def _reachable(self) -> Iterator[type]:
         """Yields the storable classes that the program's own code can name, the nearest first."""
-        todo: deque[Any] = deque([*self._extra, self._home, sys.modules.get("__main__")])
+        todo: deque[Any] = deque([*self._extra, self._object_class, sys.modules.get("__main__")])
         seen: set[int] = set()
         while todo:
             item = todo.popleft()
@@ -111,10 +111,10 @@ class Classes:
             return list(item.methods.values())
         if kind is Upgrade:
             return [item.method]
-        if kind is ModuleType and is_own(item.__name__, self._home):
+        if kind is ModuleType and is_own(item.__name__, self._object_class):
             return list(vars(item).values())
-        if kind is FunctionType and is_own(item.__module__, self._home):
+        if kind is FunctionType and is_own(item.__module__, self._object_class):
             return [*enclosed(item), *item.__globals__.values()]
-        if issubclass(kind, type) and is_own(item.__module__, self._home):
+        if issubclass(kind, type) and is_own(item.__module__, self._object_class):
             return [*vars(item).values(), *item.__bases__, sys.modules.get(item.__module__)]
         return ()

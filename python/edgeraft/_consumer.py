@@ -15,7 +15,7 @@ from ._batches import check_agent
 from ._http import run
 from ._item import Error
 from ._lease import clock
-from ._session import TRY_SECONDS, Backoff, Session, ask, blocking, is_passing, log
+from ._session import TRY_SECONDS, Backoff, Session, ask, blocking, is_temporary, log
 
 ASK_AGAIN_SECONDS = 5.0  # for which a job that came after a cancelled wait is kept for the next one
 
@@ -67,7 +67,7 @@ class Consumer:
                     break
                 if self._session:
                     self._session.note(error)
-                if not self._outlasts(error):
+                if not self._is_retryable(error):
                     check_agent(error)
                     raise
                 wait.aborted.wait(min(self._backoff.after(error), wait.left()))
@@ -99,14 +99,14 @@ class Consumer:
         if error.code == "job_lost":
             self._jobs = []
             return
-        if not self._outlasts(error):
+        if not self._is_retryable(error):
             raise error
         wait.aborted.wait(min(self._backoff.after(error), wait.left()))
         if not wait.left():
             wait.abort()
             self.abandon()
 
-    def rest(self, cancelled: Wait) -> None:
+    def pause_after_cancellation(self, cancelled: Wait) -> None:
         """Keeps the session after a cancelled wait. A loop around `wait_for` would otherwise write twice in each pass."""
         self._is_spare = True
         self._end_if_closed()
@@ -157,9 +157,9 @@ class Consumer:
         if self.closed and (not self._jobs or self._is_spare):
             self.abandon()
 
-    def _outlasts(self, error: Error) -> bool:
+    def _is_retryable(self, error: Error) -> bool:
         """A worker that has begun also waits for the permissions of a new socket."""
-        return is_passing(error) or (self._has_worked and error.code in ("unreachable", "internal"))
+        return is_temporary(error) or (self._has_worked and error.code in ("unreachable", "internal"))
 
     def _take_once(self, wait: Wait) -> Attempt | None:
         if self._session is None or self._session.ended.is_set():
@@ -203,7 +203,7 @@ class Consumer:
             try:
                 self._report(job, outcome, reason)
             except Error as error:
-                if not self._outlasts(error) or clock() >= min(deadline, self._give_up):
+                if not self._is_retryable(error) or clock() >= min(deadline, self._give_up):
                     raise
                 run(self._agent.io.sleep(self._backoff.after(error)))
                 continue

@@ -10,8 +10,8 @@ from enum import Enum
 
 from ._ledger import Ledger, State
 from ._machine import Machine
-from ._review import rerun
 from ._seals import is_from_earlier_module
+from ._settled_results import rerun
 
 
 class Verdict(Enum):

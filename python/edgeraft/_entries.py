@@ -20,7 +20,7 @@ REQUEST = b'{"edgeraft":"checkpoint"}'  # asks the programs to store their state
 SEAL = b'{"edgeraft":"seal",'
 LOAD = b'{"edgeraft":"load"}'  # a step whose outcome has what the sender's code adds to a state as it loads it
 OUTCOMES = b'{"edgeraft":"outcome",'
-FAREWELL = OUTCOMES + b'"ended":'  # no caller of the named program has seen a result of its open steps
+END_MARKER = OUTCOMES + b'"ended":'  # no caller of the named program has seen a result of its open steps
 PART = b"edgeraft-part "
 PART_HEAD = re.compile(rb"edgeraft-part ([0-9]{1,20}) ([0-9a-f]{16}) ([0-9]{1,9})/([0-9]{1,9}) ")
 PART_HEAD_BYTES = 72
@@ -123,9 +123,9 @@ def parse_outcomes(entry: bytes) -> list[Outcome]:
     return [outcome for outcome in map(_outcome, listed) if outcome] if isinstance(listed, list) else []
 
 
-def parse_farewell(entry: bytes) -> str:
+def parse_end_marker(entry: bytes) -> str:
     """Returns the name of the program that has ended, or ""."""
-    return str(_fields(entry).get("ended", "")) if entry.startswith(FAREWELL) else ""
+    return str(_fields(entry).get("ended", "")) if entry.startswith(END_MARKER) else ""
 
 
 def parse_part(entry: bytes) -> Part | None:

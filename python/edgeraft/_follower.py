@@ -15,15 +15,15 @@ from ._disputes import Verdict
 from ._entries import encode_outcomes
 from ._http import FIRST_PAUSE, LAST_PAUSE, Answer
 from ._item import Error, data_of
-from ._keeper import Keeper
 from ._lease import clock
 from ._ledger import State
+from ._ledger_view import LedgerView
 from ._listener import Applied, Listener
 from ._machine import Machine
 from ._remote import Remote
-from ._review import Review
+from ._settled_results import SettledResults
 from ._settler import ENTRY_BYTES, Settler
-from ._signal import Signal
+from ._synchronization import Condition
 from ._text import Text
 
 POLL_SECONDS = 1  # an agent of release 0.4 does not tell of stored checkpoints
@@ -52,15 +52,15 @@ class Follower:
         self._machine = machine
         self._listener = listener
         self._stale = stale
-        self.signal = Signal(self._io)
-        self.keeper = Keeper(machine, remote.accepted, has_hook=listener.on_command is not None)
-        self.settler = Settler(remote, machine, self.keeper, self.signal)
-        self.checkpoints = Checkpoints(remote, self.signal)
+        self.condition = Condition(self._io)
+        self.view = LedgerView(machine, remote.accepted, has_hook=listener.on_command is not None)
+        self.settler = Settler(remote, machine, self.view, self.condition)
+        self.checkpoints = Checkpoints(remote, self.condition)
         self.task: object = None  # the thread or task that reads
         self.has_state = False  # since the last checkpoint, it has all that this device had
         self.caught_up = False  # since the last checkpoint, a leader has confirmed that
         self._stored: Stored | None = None
-        self._modern = True  # an agent of release 0.4 refuses some parameters
+        self._is_recent_agent = True  # an agent of release 0.4 refuses some parameters
         self._answer: Answer | None = None
         self._stops: dict[str, Callable[[], object]] = {}
 
@@ -70,7 +70,7 @@ class Follower:
         self._spawn("store", self.checkpoints.run)
 
     def end(self, error: Error) -> None:
-        self.signal.end(error)
+        self.condition.end(error)
         if self._answer:
             self._answer.interrupt()
         for stop in list(self._stops.values()):
@@ -83,17 +83,17 @@ class Follower:
 
     def note_shown(self, shown: dict[str, Any]) -> None:
         """Takes the agent's description of the object, in place of the lines that an agent of release 0.4 lacks."""
-        with self.signal.guard:
-            is_news = shown["lineage"] == self.keeper.lineage and shown["checkpoint"] > self.keeper.compared
-            if self._modern or self._stored or not is_news:
+        with self.condition.guard:
+            is_news = shown["lineage"] == self.view.lineage and shown["checkpoint"] > self.view.compared
+            if self._is_recent_agent or self._stored or not is_news:
                 return
             self._stored = Stored(shown["checkpoint"], "", shown["number"])
         if self._answer:
             self._answer.interrupt()  # the next stream has a line at once
 
     async def tell_finding(self) -> None:
-        with self.signal.guard:
-            text = self.keeper.notices.take_finding()
+        with self.condition.guard:
+            text = self.view.notices.take_finding()
         if text:
             await self._remote.report_unsure(text)
 
@@ -105,7 +105,7 @@ class Follower:
                 if isinstance(failure, SystemExit) and threading.current_thread() is threading.main_thread():
                     raise  # from a signal handler, so the program ends and `Settler.part` is still to come
                 error = failure if isinstance(failure, Error) else Error("internal", f"the object has stopped: {failure!r}")
-                if not self.signal.ended and error.code not in NO_FAULT:
+                if not self.condition.ended and error.code not in NO_FAULT:
                     await self._remote.report(error)
                 self.end(error.with_traceback(None))
 
@@ -113,12 +113,12 @@ class Follower:
 
     async def _follow(self) -> None:
         self.task = self._io.me()
-        keeper = self.keeper
+        view = self.view
         pause = FIRST_PAUSE
-        while not self.signal.ended:
+        while not self.condition.ended:
             try:
-                self._answer = answer = await self._open({"lineage": keeper.lineage, "after": keeper.ledger.number} if keeper.lineage else {})
-                if not self._modern and "poll" not in self._stops:
+                self._answer = answer = await self._open({"lineage": view.lineage, "after": view.ledger.number} if view.lineage else {})
+                if not self._is_recent_agent and "poll" not in self._stops:
                     self._spawn("poll", self._poll)
                 try:
                     answer.deadline = None
@@ -128,25 +128,25 @@ class Follower:
                 finally:
                     answer.close()
             except Error as error:
-                if error.code == "bad_request" and self._modern:
-                    self._modern = False
+                if error.code == "bad_request" and self._is_recent_agent:
+                    self._is_recent_agent = False
                     continue
                 if not self._agent.is_transient(error):
                     raise
             self.settler.is_current = False
-            self._modern = True  # the next agent may be a newer one
+            self._is_recent_agent = True  # the next agent may be a newer one
             await self._io.sleep(pause * random.uniform(0.5, 1))
             pause = min(2 * pause, LAST_PAUSE / 5)
 
     async def _poll(self) -> None:
         while True:
-            await self.signal.sleep(POLL_SECONDS)
-            if not self._modern:
+            await self.condition.sleep(POLL_SECONDS)
+            if not self._is_recent_agent:
                 with contextlib.suppress(Error):
                     self.note_shown(await self._remote.show(stale=True))
 
     async def _open(self, query: Query) -> Answer:
-        if self._modern:
+        if self._is_recent_agent:
             query.update(consistency(self._stale), stored="true")
         return await self._agent.open("GET", self._remote.path + "/follow", query, clock() + self._agent.timeout)
 
@@ -154,13 +154,13 @@ class Follower:
         """Returns True if the object is to be followed anew at once."""
         async for event, data in _whole_events(answer):
             kind = event["kind"]
-            if self.signal.ended:
+            if self.condition.ended:
                 return False
             if kind == "checkpoint":
                 await self._take_checkpoint(event, data)
-            elif kind in ("command", "version") and event["number"] > self.keeper.ledger.number:
-                with self.signal.guard:
-                    self.keeper.take(event, data, clock())
+            elif kind in ("command", "version") and event["number"] > self.view.ledger.number:
+                with self.condition.guard:
+                    self.view.take(event, data, clock())
                 await self._settle()
             elif kind in ("current", "progress"):
                 await self._catch_up(confirmed=kind == "current")
@@ -174,39 +174,39 @@ class Follower:
 
     def _knows(self, number: int, sha256: str) -> bool:
         """Takes a stored checkpoint if its bytes are at hand."""
-        keeper = self.keeper
-        with self.signal.guard:
-            checksum = keeper.ledger.sum_at(number)
-            text = next((text for text in (keeper.ledger.state.text, self.checkpoints.last_text) if text and text.sum == checksum), None)
+        view = self.view
+        with self.condition.guard:
+            checksum = view.ledger.sum_at(number)
+            text = next((text for text in (view.ledger.state.text, self.checkpoints.last_text) if text and text.sum == checksum), None)
             if text and hashlib.sha256(text.data).hexdigest() == sha256:
-                keeper.take_checkpoint(keeper.lineage, number, State(text, 0), clock())
-                self.checkpoints.note(Checkpoint(keeper.lineage, number, text, is_stored=True))
-                self.signal.wake()
-            return number <= keeper.compared
+                view.take_checkpoint(view.lineage, number, State(text, 0), clock())
+                self.checkpoints.note(Checkpoint(view.lineage, number, text, is_stored=True))
+                self.condition.wake()
+            return number <= view.compared
 
     async def _compare(self, stored: Stored) -> Verdict | None:
         """Fetches a checkpoint beside the stream, unless the outcomes up to its horizon explain it."""
         verdict = None
         if not self._knows(stored.number, stored.sha256):
-            if self.keeper.ledger.number < stored.horizon:
+            if self.view.ledger.number < stored.horizon:
                 return None
             with contextlib.closing(await self._open({})) as answer:
                 async for event, data in _whole_events(answer):
                     if event["kind"] == "checkpoint":
                         break
-            if (event.get("lineage"), event["number"]) == (self.keeper.lineage, stored.number):  # or the stream tells of a later one
+            if (event.get("lineage"), event["number"]) == (self.view.lineage, stored.number):  # or the stream tells of a later one
                 verdict = await self._take_checkpoint(event, data)
         self._stored = None
         return verdict
 
     async def _take_checkpoint(self, event: Event, data: bytes) -> Verdict:
-        keeper = self.keeper
+        view = self.view
         number = event["number"]
         text = Text.of(data)
-        with self.signal.running():
-            self._remote.loads += keeper.is_beyond(event["lineage"], number)
-            is_news = keeper.lineage != event["lineage"] or number > keeper.compared
-            verdict, review = keeper.take_checkpoint(event["lineage"], number, State(text, event.get("version", 0)), clock())
+        with self.condition.running():
+            self._remote.loads += view.is_beyond(event["lineage"], number)
+            is_news = view.lineage != event["lineage"] or number > view.compared
+            verdict, settled_results = view.take_checkpoint(event["lineage"], number, State(text, event.get("version", 0)), clock())
             if verdict is Verdict.RELOAD:
                 self._stored = None
                 self.has_state = False
@@ -214,63 +214,63 @@ class Follower:
                 self.settler.is_current = False
         await self.tell_finding()
         if is_news and verdict is not Verdict.REPLACE:  # after the finding, so that no crash hides it
-            with self.signal.guard:
+            with self.condition.guard:
                 self.checkpoints.note(Checkpoint(event["lineage"], number, text, is_stored=True))
         if verdict is Verdict.RELOAD:
             await self._listener.checkpoint(event["lineage"], number)
-        elif verdict is Verdict.REPLACE and keeper.ledger.number == number:  # the replacement needs a later number
+        elif verdict is Verdict.REPLACE and view.ledger.number == number:  # the replacement needs a later number
             with contextlib.suppress(Error):
                 await self._remote.append_note(encode_outcomes([], 0, "", ENTRY_BYTES)[0])
-        elif review:
-            await self._tell(review)
+        elif settled_results:
+            await self._tell(settled_results)
         await self._settle()
         return verdict
 
     async def _settle(self) -> None:
         """Applies the outcomes that count by now."""
         while True:
-            with self.signal.running():
-                review = self.keeper.settle(clock())
-            if review is None:
+            with self.condition.running():
+                settled_results = self.view.settle(clock())
+            if settled_results is None:
                 break
-            await self._tell(review)
-        with self.signal.guard:
-            if checkpoint := self.keeper.due_checkpoint():
+            await self._tell(settled_results)
+        with self.condition.guard:
+            if checkpoint := self.view.due_checkpoint():
                 self.checkpoints.offer(checkpoint)
-        await self._listener.command(self.keeper.ledger.settled, None)
-        self.signal.wake()
+        await self._listener.command(self.view.ledger.settled, None)
+        self.condition.wake()
         await self.tell_finding()
 
-    async def _tell(self, review: Review) -> None:
+    async def _tell(self, settled_results: SettledResults) -> None:
         if not self._listener.on_command:
             return
-        self.signal.wake()  # the callers do not wait for the hook
-        for place, step in enumerate(review.steps):
+        self.condition.wake()  # the callers do not wait for the hook
+        for place, step in enumerate(settled_results.steps):
             call = parse_call(step.data)
             if call is None or self._listener.has_heard(step.number):
                 continue
             args: list[Any] = []
             kwargs: dict[str, Any] = {}
-            with self.signal.running():
+            with self.condition.running():
                 with contextlib.suppress(ValueError):
                     args, kwargs = self._machine.codec.arguments(call)
-                applied = Applied(step.number, call.name, args, kwargs, *review.result(place), step.is_replay)
+                applied = Applied(step.number, call.name, args, kwargs, *settled_results.result(place), step.is_replay)
                 applied.time_ms = step.time_ms
             await self._listener.command(step.number, applied)
 
     async def _catch_up(self, *, confirmed: bool) -> None:
-        keeper = self.keeper
-        if confirmed and keeper.ledger.version < self._machine.newest:  # a restore has brought back an earlier version
+        view = self.view
+        if confirmed and view.ledger.version < self._machine.newest:  # a restore has brought back an earlier version
             await self._remote.open()
-        with self.signal.guard:
-            keeper.load()
-            keeper.note_life(clock())
-            keeper.is_replay = keeper.is_replay and not confirmed
+        with self.condition.guard:
+            view.load()
+            view.note_progress(clock())
+            view.is_replay = view.is_replay and not confirmed
             self._stale = False
             self.has_state = True
             self.caught_up = self.caught_up or confirmed
             self.settler.is_current = confirmed
-        self.signal.wake()
+        self.condition.wake()
 
 
 async def _whole_events(answer: Answer) -> AsyncIterator[tuple[Event, bytes]]:

@@ -29,7 +29,7 @@ class State(NamedTuple):
     version: int  # in force; 0 before the first step, where each program has the state of its own __init__
 
 
-class Batch(NamedTuple):
+class Settlement(NamedTuple):
     """The steps that one outcome has settled."""
 
     steps: list[Step]
@@ -49,7 +49,7 @@ class Ledger:
         self.last_step = number  # the number of the newest settled step, or of the checkpoint
         self.checkpoint = number  # the number of the newest checkpoint that is known to agree with this ledger
         self._first_sum = self.state.text.sum  # there
-        self._past: list[tuple[list[Step], str]] = []  # the batches since, with the checksum after each
+        self._settlements: list[tuple[list[Step], str]] = []  # the batches since, with the checksum after each
 
     @property
     def settled(self) -> int:
@@ -72,7 +72,7 @@ class Ledger:
             self._collect(part)
         return None
 
-    def settle(self) -> Batch | None:
+    def settle(self) -> Settlement | None:
         """Applies the next outcome that counts."""
         outcomes = self.open[0].outcomes if self.open else []
         while outcomes:
@@ -82,11 +82,11 @@ class Ledger:
                 return self._advance(after, outcome.results)
         return None
 
-    def is_at_rest(self) -> bool:
+    def has_judged_all(self) -> bool:
         """Returns whether `settle` has nothing to judge."""
         return not (self.open and self.open[0].outcomes)
 
-    def cover(self, number: int, text: Text) -> Batch:
+    def cover(self, number: int, text: Text) -> Settlement:
         """Settles the open steps up to a number by a checkpoint, which has no results."""
         return self._advance(text, ["" for step in self.open if step.number <= number])
 
@@ -94,21 +94,21 @@ class Ledger:
         """Returns the checksum of the state after a number, unless no outcome has ended there."""
         if not self.checkpoint <= number <= self.settled:
             return None
-        for steps, checksum in reversed(self._past):
+        for steps, checksum in reversed(self._settlements):
             if steps[0].number <= number:
                 return checksum if steps[-1].number <= number else None
         return self._first_sum
 
     def steps(self, after: int, up_to: int) -> list[Step]:
         """Returns settled and open steps, as far as they follow `checkpoint`."""
-        known = [*(step for steps, _ in self._past for step in steps), *self.open]
+        known = [*(step for steps, _ in self._settlements for step in steps), *self.open]
         return [step for step in known if after < step.number <= up_to]
 
     def note_checkpoint(self, number: int) -> None:
         """Forgets what lies before a checkpoint that has the checksum of `sum_at`."""
         checksum = self.sum_at(number)
         assert checksum
-        self._past = [batch for batch in self._past if batch[0][0].number > number]
+        self._settlements = [settlement for settlement in self._settlements if settlement[0][0].number > number]
         self._first_sum = checksum
         self.checkpoint = number
 
@@ -134,14 +134,14 @@ class Ledger:
             del last.parts[part.name]
             self._offer(parse_outcomes(unpack(pieces[place] for place in sorted(pieces))), part.last)
 
-    def _advance(self, text: Text, results: list[str]) -> Batch:
+    def _advance(self, text: Text, results: list[str]) -> Settlement:
         steps = self.open[:len(results)]
         del self.open[:len(results)]
         before = self.state
         self.state = State(text, steps[-1].switches_to or steps[-1].version)
         self.last_step = steps[-1].number
-        self._past.append((steps, text.sum))
-        return Batch(steps, before, self.state, results)
+        self._settlements.append((steps, text.sum))
+        return Settlement(steps, before, self.state, results)
 
 
 def _applied(outcome: Outcome, text: Text) -> Text | None:

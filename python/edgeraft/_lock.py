@@ -39,7 +39,7 @@ class Tenure:
             raise
         self.lease = Lease(self._asked + self._ttl / 2)
         self.lost = self._io.Lost(self.lease)
-        self._stop: Callable[[], object] = self._io.start(self._keep())
+        self._stop: Callable[[], object] = self._io.start(self._keep_renewing())
 
     async def end(self) -> None:
         self.lease.release()
@@ -111,7 +111,7 @@ class Tenure:
             await self._io.sleep(FIRST_PAUSE)
         return False
 
-    async def _keep(self) -> None:
+    async def _keep_renewing(self) -> None:
         """Renews the lock until it is released or lost."""
         token = self.token
         ask_at = self._asked + self._ttl / 10
@@ -137,7 +137,7 @@ class Tenure:
             self.lost.set()
 
 
-class Turns:
+class LocalMutex:
     """The users of one lock object in one process. They take turns, so that each exit belongs to one entry."""
 
     def __init__(self, io: Any) -> None:
@@ -146,7 +146,7 @@ class Turns:
         self._free: Any = None  # an event, while a user has the turn
         self.tenure: Tenure | None = None
 
-    async def take(self, until: float | None) -> bool:
+    async def acquire(self, until: float | None) -> bool:
         while True:
             with self._guard:
                 free = self._free
@@ -156,7 +156,7 @@ class Turns:
             if not await self._io.until(free, None if until is None else max(until - clock(), 0)):
                 return False
 
-    def give_back(self) -> None:
+    def release(self) -> None:
         with self._guard:
             self._free.set()
             self._free = None
@@ -171,36 +171,36 @@ class AsyncLock:
         self._agent = calls
         self._ttl = to_seconds(ttl, "ttl")
         self._wait = to_seconds(wait, "wait")
-        self._turns: dict[object, Turns] = {}  # a forked child inherits no turn, and event loops cannot share one
+        self._mutexes: dict[object, LocalMutex] = {}  # a forked child inherits no turn, and event loops cannot share one
         self.name = name
         self.token = 0
 
     async def __aenter__(self) -> AsyncLock:  # noqa: PYI034 - Python 3.9 has no Self
         until = None if self._wait is None else clock() + self._wait
-        turns = self._turns.setdefault(self._agent.io.place(), Turns(self._agent.io))
-        if not await turns.take(until):
+        mutex = self._mutexes.setdefault(self._agent.io.place(), LocalMutex(self._agent.io))
+        if not await mutex.acquire(until):
             raise Error("lock_held", f"another thread or task of this program has the lock {self.name}")
         try:
             tenure = Tenure(self._agent, self.name)
             await tenure.begin(self._ttl, until)
         except BaseException:
-            turns.give_back()
+            mutex.release()
             raise
-        turns.tenure = tenure
+        mutex.tenure = tenure
         self.lost = tenure.lost
         self.token = tenure.token
         return copy.copy(self)  # it keeps this token and this event when the next user has the lock
 
     async def __aexit__(self, *_: object) -> None:
-        turns = self._turns.get(self._agent.io.place())
-        if turns is None or turns.tenure is None:
+        mutex = self._mutexes.get(self._agent.io.place())
+        if mutex is None or mutex.tenure is None:
             return  # a child leaves the block of its parent, or the lock was released before
-        tenure = turns.tenure
-        turns.tenure = None
+        tenure = mutex.tenure
+        mutex.tenure = None
         try:
             await tenure.end()
         finally:
-            turns.give_back()
+            mutex.release()
 
 
 class Lock:

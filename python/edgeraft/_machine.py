@@ -24,18 +24,18 @@ from ._commands import (
     replicated,
 )
 from ._entries import Step
-from ._hazards import Hazards, hazards_of
+from ._footprint import Footprint, footprint_of
 from ._interrupts import EndingChildren
 from ._item import Error, StateError
 from ._ledger import MAX_STATE_BYTES, State
-from ._meaning import differing, has_cache_name, meaning, put_back
+from ._meaning import comparable_form, differing, has_cache_name, put_back
 from ._results import Result, detached
 from ._source import Source
 
 # An attribute that __init__ gives such a value belongs to this process, and is not stored.
 LOCAL_TYPES = (type(threading.Lock()), type(threading.RLock()), threading.Condition, threading.Event, logging.Logger)
 
-_known_hazards: weakref.WeakKeyDictionary[type, dict[str, Hazards]] = weakref.WeakKeyDictionary()
+_known_footprints: weakref.WeakKeyDictionary[type, dict[str, Footprint]] = weakref.WeakKeyDictionary()
 
 
 class Lacking(Exception):
@@ -52,10 +52,10 @@ class Machine:
         self.commands = {name: m for name, m in members.items() if isinstance(m, Command)}
         self._upgrades = sorted((m for m in members.values() if isinstance(m, Upgrade)), key=lambda u: u.version)
         self.newest = max([*(v for c in self.commands.values() for v in c.methods), *(u.version for u in self._upgrades)])
-        if self.kind not in _known_hazards:
+        if self.kind not in _known_footprints:
             sources: dict[str, Source] = {}
-            _known_hazards[self.kind] = {name: hazards_of(self.kind, member, self.newest, sources) for name, member in members.items()}
-        self.hazards = _known_hazards[self.kind]
+            _known_footprints[self.kind] = {name: footprint_of(self.kind, member, self.newest, sources) for name, member in members.items()}
+        self.footprints = _known_footprints[self.kind]
         self._target = weakref.ref(target)
         self.version = 0  # of the state that the object has
         self._local = {name: value for name, value in vars(target).items() if isinstance(value, LOCAL_TYPES)}
@@ -79,27 +79,27 @@ class Machine:
 
     def is_cache_of(self, attribute: str, read: str) -> bool:
         """Is `is_cache`, but commands may look for the keys that they remove, and may fill the attribute as the read does."""
-        fills = {fill for fill in self.hazards[read].fills if fill[0] == attribute} if read in self.hazards else set()
+        fills = {fill for fill in self.footprints[read].fills if fill[0] == attribute} if read in self.footprints else set()
 
         def leaves_it_a_cache(command: str) -> bool:
-            hazards = self.hazards[command]
+            footprint = self.footprints[command]
             if attribute in self.filled_by(command):
-                return bool(fills) and fills <= hazards.fills
-            return attribute in hazards.writes or attribute not in (hazards.uses or ())
+                return bool(fills) and fills <= footprint.fills
+            return attribute in footprint.writes or attribute not in (footprint.uses or ())
 
         return has_cache_name(attribute) and all(map(leaves_it_a_cache, self.commands))
 
     def filled_by(self, name: str) -> set[str]:
-        return {attribute for attribute, _ in self.hazards[name].fills} if name in self.hazards else set()
+        return {attribute for attribute, _ in self.footprints[name].fills} if name in self.footprints else set()
 
     def is_used(self, attribute: str) -> bool:
         """Returns whether a command may do more with an attribute than to empty it."""
-        return any(uses is None or attribute in uses for uses in (self.hazards[name].uses for name in self.commands))
+        return any(uses is None or attribute in uses for uses in (self.footprints[name].uses for name in self.commands))
 
     def is_filled_apart(self, attribute: str, read: str) -> bool:
         """Returns whether a command fills an attribute with other code than a read does."""
-        shared = self.hazards[read].fills if read in self.hazards else frozenset()
-        return any(filled == attribute for name in self.commands for filled, _ in self.hazards[name].fills - shared)
+        shared = self.footprints[read].fills if read in self.footprints else frozenset()
+        return any(filled == attribute for name in self.commands for filled, _ in self.footprints[name].fills - shared)
 
     def state(self, target: object) -> dict[str, Any]:
         return {name: value for name, value in vars(target).items() if name not in self._local}
@@ -132,7 +132,7 @@ class Machine:
 
     def changes(self, data: bytes) -> list[str]:
         """Returns the attributes in which the object differs from an encoded state."""
-        return differing(meaning(self.codec, self.decode(data)), meaning(self.codec, self.state(self.target)))
+        return differing(comparable_form(self.codec, self.decode(data)), comparable_form(self.codec, self.state(self.target)))
 
     def put_back(self, data: bytes) -> None:
         """Gives the object a state. It keeps the values that it can, because the program may refer to them from outside."""

@@ -90,7 +90,7 @@ def _is_filled(old: Any, new: Any) -> bool:
     return bool(old == new)
 
 
-def meaning(codec: Codec, state: dict[str, Any], exact: Container[str] = ()) -> dict[str, str]:
+def comparable_form(codec: Codec, state: dict[str, Any], exact: Container[str] = ()) -> dict[str, str]:
     """In the attributes of `exact`, the defaults of a defaultdict count."""
     texts = {}
     for name, value in state.items():

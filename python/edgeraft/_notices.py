@@ -18,7 +18,7 @@ class Notices:
             self._told.add(subject)
             log.warning("%s", text)
 
-    def doubt(self, subject: str, text: str) -> None:
+    def report_once(self, subject: str, text: str) -> None:
         """Warns of a change that may be lost, which also becomes a finding."""
         if subject not in self._told:
             self._finding = self._finding or text

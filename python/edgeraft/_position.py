@@ -15,7 +15,7 @@ OLDEST = "oldest"  # for `since`: the oldest command that the agent has
 POSITION = re.compile(r"(?P<index>[0-9]+)(?::(?P<commands>[1-9][0-9]*))?(?:@(?P<cluster>.*))?")
 
 
-class Begun(NamedTuple):
+class PartialBatch(NamedTuple):
     """The batch in which a reader resumes. The agent sends all of it again."""
 
     at: int  # its index
@@ -32,8 +32,8 @@ class Position:
             raise ValueError(f"since is an index, the position of an item or {OLDEST!r}, not {since!r}")
         index = int(parts["index"])
         self.cluster = parts["cluster"] or ""
-        self.begun = Begun(index, int(parts["commands"])) if parts["commands"] else None
-        self.last = index - 1 if self.begun else index  # the last index of which the reader has all events
+        self.partial_batch = PartialBatch(index, int(parts["commands"])) if parts["commands"] else None
+        self.last = index - 1 if self.partial_batch else index  # the last index of which the reader has all events
         self.resyncs = since is None  # the present keys make up for events that are gone
         self.wants_present = self.resyncs  # the present keys come next
         self.known: set[str] = set()  # the present keys that the reader has seen
@@ -104,17 +104,17 @@ class Position:
         """Gives each command of a batch its own position, and leaves out those that the reader has had."""
         commands = [item for item in items if item.kind == "command"]
         for count, command in enumerate(commands[:-1], 1):
-            command.position = self._inside(Begun(self.last, count))
-        if self.begun and self.begun.at == self.last and commands:
-            return commands[self.begun.commands:]
+            command.position = self._inside(PartialBatch(self.last, count))
+        if self.partial_batch and self.partial_batch.at == self.last and commands:
+            return commands[self.partial_batch.commands:]
         return items
 
     def _placed(self, item: Item) -> Item:
-        if self.begun and self.last < self.begun.at:  # a mark has come before the rest of the batch
-            item.position = self._inside(self.begun)
+        if self.partial_batch and self.last < self.partial_batch.at:  # a mark has come before the rest of the batch
+            item.position = self._inside(self.partial_batch)
         else:
             item.position = f"{self.last}@{self.cluster}"
         return item
 
-    def _inside(self, batch: Begun) -> str:
+    def _inside(self, batch: PartialBatch) -> str:
         return f"{batch.at}:{batch.commands}@{self.cluster}"

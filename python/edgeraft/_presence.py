@@ -7,12 +7,12 @@ import threading
 from typing import NamedTuple
 
 from ._agent import Agent, Query, consistency, route
-from ._background import PARTING_SECONDS, Background
+from ._background import EXIT_WAIT_SECONDS, Background
 from ._http import run
 from ._item import Error, NotFound, Value, to_bytes
 from ._lease import clock
 from ._notices import Outage
-from ._session import TRY_SECONDS, Backoff, Session, ask, blocking, is_passing
+from ._session import TRY_SECONDS, Backoff, Session, ask, blocking, is_temporary
 
 
 class Found(NamedTuple):
@@ -21,7 +21,7 @@ class Found(NamedTuple):
     is_ephemeral: bool
 
 
-class Keeper:
+class PresenceKey:
     """Keeps the key in place during one `with` block."""
 
     def __init__(self, agent: Agent, key: str, data: bytes, ttl: float | None) -> None:
@@ -45,7 +45,7 @@ class Keeper:
     async def begin(self) -> None:
         """Dates the first value, so that the agent takes later puts through this device as newer. It needs no leader."""
         try:
-            self._began = int((await self._glance())["edgeraft-applied"])
+            self._began = int((await self._stale_headers())["edgeraft-applied"])
             self._put_at = self._began + 1
         except Error as error:
             if error.code == "no_leader" or isinstance(error.__cause__, (FileNotFoundError, ConnectionError)):
@@ -55,15 +55,15 @@ class Keeper:
         """Leaves, and waits for the removal of the key unless there is neither a session nor a leader."""
         try:
             with contextlib.suppress(Error):
-                self._is_abandoned = self._session is None and "edgeraft-no-leader" in await self._glance()
+                self._is_abandoned = self._session is None and "edgeraft-no-leader" in await self._stale_headers()
         finally:
             self.leave()
         if self._is_abandoned:
             self.background.detach()
         else:
-            await self.background.call(self._local.io, lambda: None, PARTING_SECONDS)
+            await self.background.call(self._local.io, lambda: None, EXIT_WAIT_SECONDS)
 
-    async def _glance(self) -> dict[str, str]:
+    async def _stale_headers(self) -> dict[str, str]:
         """Returns the headers of a stale read. It does not wait for an agent that is starting."""
         query = {"prefix": "\0", "consistency": "stale", "timeout": "100ms"}
         return (await self._local.attempt("GET", "/v1/kv", query, clock() + TRY_SECONDS))[0]
@@ -74,7 +74,7 @@ class Keeper:
                 self._ensure()
                 return
             except Error as error:
-                if not is_passing(error):
+                if not is_temporary(error):
                     raise
                 self._leaving.wait(self._backoff.after(error))
 
@@ -113,7 +113,7 @@ class Keeper:
         if self._leaving.is_set():
             return 0
         if self._is_put:
-            self._look()
+            self._refresh()
         if self._session is None or self._session.ended.is_set():
             self._is_put = False
             self._session = Session(self._agent, self._ttl)
@@ -123,7 +123,7 @@ class Keeper:
         self._backoff.reset()
         return self._session.interval
 
-    def _look(self) -> None:
+    def _refresh(self) -> None:
         """Remembers the value, which the agent's history has only for a while, and notices a missing or permanent key."""
         with contextlib.suppress(Error):  # also `forbidden`, for a program that may only write the key
             found = self._read(stale=True)
@@ -172,27 +172,27 @@ class AsyncPresence:
         self._data = to_bytes(value)
         self._ttl = ttl
         self._wait = wait
-        self._keeper: Keeper | None = None
+        self._presence_key: PresenceKey | None = None
 
     async def __aenter__(self) -> None:
-        if self._keeper:
+        if self._presence_key:
             raise RuntimeError(f"the presence {self._key!r} is in use; call present() for each with block")
-        self._keeper = keeper = Keeper(self._agent, self._key, self._data, self._ttl)
+        self._presence_key = presence_key = PresenceKey(self._agent, self._key, self._data, self._ttl)
         try:
-            await keeper.begin()
+            await presence_key.begin()
             if self._wait:
-                await keeper.background.call(self._agent.io, keeper.appear)
+                await presence_key.background.call(self._agent.io, presence_key.appear)
         except BaseException:
-            self._keeper = None
-            keeper.leave()
+            self._presence_key = None
+            presence_key.leave()
             raise
-        keeper.background.post(keeper.stay)
+        presence_key.background.post(presence_key.stay)
 
     async def __aexit__(self, *_: object) -> None:
-        keeper = self._keeper
-        self._keeper = None
-        if keeper and not keeper.background.is_inherited():
-            await keeper.end()
+        presence_key = self._presence_key
+        self._presence_key = None
+        if presence_key and not presence_key.background.is_inherited():
+            await presence_key.end()
 
 
 class Presence:

@@ -70,7 +70,7 @@ class Proposer:
         if not has_asked and any(map(self._is_unsealed, chosen)):
             raise Obstacle("state_differs", "a program with an earlier module may have its outcome")
         groups = self._groups(chosen)
-        runner.sample.undo_stray_change(thorough=True)
+        runner.baseline.undo_stray_change(thorough=True)
         if not 0 < len(runner.ahead) <= len(groups[0].steps):
             runner.align(self._ledger.state)
         proposal = Proposal([], [])
@@ -113,7 +113,7 @@ class Proposer:
                 self._run(steps)
                 before = None
                 continue
-            before = before or settled.patched(diff(settled.data, self._runner.sample.encode()))
+            before = before or settled.patched(diff(settled.data, self._runner.baseline.encode()))
             self._run(steps)
             outcome, before = self._runner.conclude(before, steps)
             self._check_claim(steps, before)

@@ -13,23 +13,23 @@ from ._item import StateError
 from ._machine import Machine
 from ._meaning import (
     are_fillings,
+    comparable_form,
     differing,
     has_cache_name,
     has_cache_word,
-    meaning,
 )
 from ._notices import Notices
 from ._results import Result
-from ._sample import Sample
+from ._stray_changes import Baseline
 
 Look = Callable[[Any], Any]
 REPEATS = 8  # of a read whose result has changed, to see whether it always does
 
 
 class Reads:
-    def __init__(self, machine: Machine, sample: Sample, notices: Notices) -> None:
+    def __init__(self, machine: Machine, baseline: Baseline, notices: Notices) -> None:
         self._machine = machine
-        self._sample = sample
+        self._baseline = baseline
         self._notices = notices
         self._caches = {name for name in vars(machine.target) if machine.is_cache(name)}  # reads may show further ones
         self._filled: dict[str, Any] = {}  # their copies
@@ -42,17 +42,17 @@ class Reads:
 
     def run(self, name: str, look: Look) -> Any:
         """Returns what `look` finds."""
-        sample = self._sample
-        if sample.data is None or not sample.fits_outline():
-            sample.undo_stray_change()
-        before = sample.try_encode() if self._needs_check(name) else None
+        baseline = self._baseline
+        if baseline.data is None or not baseline.fits_outline():
+            baseline.undo_stray_change()
+        before = baseline.try_encode() if self._needs_check(name) else None
         first = self._try(look)
-        if not sample.fits_outline():
-            before = sample.data
+        if not baseline.fits_outline():
+            before = baseline.data
         if before:
-            with sample.timed():
+            with baseline.timed():
                 self._check(name, look, first, before)
-            sample.mark()
+            baseline.mark()
         self._check_cache_writes(name)
         if first.error:
             raise first.error
@@ -60,15 +60,15 @@ class Reads:
 
     def _check_cache_writes(self, name: str) -> None:
         """What a method does to a cache is not checked, so only its source shows that it may be meant as a command."""
-        hazards = self._machine.hazards.get(name)
-        if hazards is None or not hazards.writes & self._caches:
+        footprint = self._machine.footprints.get(name)
+        if footprint is None or not footprint.writes & self._caches:
             return
-        self._doubt_cache(name, sorted(hazards.writes & self._caches))
+        self._report_doubtful_cache(name, sorted(footprint.writes & self._caches))
         filled = sorted(self._machine.filled_by(name) & self._caches)
-        if filled and hazards.is_setter:
+        if filled and footprint.is_setter:
             self._notices.warn(name, _like_a_cache(name, filled))
 
-    def _doubt_cache(self, name: str, changed: list[str]) -> None:
+    def _report_doubtful_cache(self, name: str, changed: list[str]) -> None:
         """A write without its decorator can look just like a cache, so only a person can tell, by a name."""
         machine = self._machine
         serves_cache = any(map(has_cache_name, machine.filled_by(name)))
@@ -76,7 +76,7 @@ class Reads:
                    if not machine.is_cache_of(attribute, name) and not (serves_cache and self._is_bookkeeping(attribute))]
         if unnamed:
             advice = 'If it is a cache, keep it in an attribute whose name ends with "_cache", and which commands at most empty'
-            self._notices.doubt(name, f"{_like_a_cache(name, unnamed)}. {advice}")
+            self._notices.report_once(name, f"{_like_a_cache(name, unnamed)}. {advice}")
 
     def _is_bookkeeping(self, attribute: str) -> bool:
         """Returns whether an attribute beside a cache is a flag or a counter."""
@@ -84,9 +84,9 @@ class Reads:
         return isinstance(value, bool) or (isinstance(value, int) and has_cache_word(attribute))
 
     def _needs_check(self, name: str) -> bool:
-        hazards = self._machine.hazards.get(name)
-        may_write = name in self._filling or (hazards is not None and not hazards.writes <= self._caches)
-        return may_write or name not in self._cleared or self._sample.is_affordable()
+        footprint = self._machine.footprints.get(name)
+        may_write = name in self._filling or (footprint is not None and not footprint.writes <= self._caches)
+        return may_write or name not in self._cleared or self._baseline.is_affordable()
 
     def _try(self, look: Look) -> Result:
         try:
@@ -119,13 +119,13 @@ class Reads:
         keeps_caches = False
         try:
             exact = machine.filled_by(name)
-            after = meaning(codec, machine.state(machine.target))
-            changed = differing(meaning(codec, old, exact), meaning(codec, machine.state(machine.target), exact) if exact else after)
+            after = comparable_form(codec, machine.state(machine.target))
+            changed = differing(comparable_form(codec, old, exact), comparable_form(codec, machine.state(machine.target), exact) if exact else after)
             caches = self._caches_among(changed, name, old)
             memos = [attribute for attribute in changed if attribute not in caches]
             is_known = name in self._filling and not caches
             is_filling = are_fillings(codec, old, machine.state(machine.target), memos) and not self._is_setter(name, first)
-            if changed and not (is_filling and (is_known or self._is_at_rest(name, look, first, old, after))):
+            if changed and not (is_filling and (is_known or self._is_repeatable(name, look, first, old, after))):
                 self._cleared.discard(name)
                 raise StateError("state_changed", f"{name}, or other code outside of a command, has changed {', '.join(changed)}, and that is undone; "
                                  'give each method that changes the state @edgeraft.command, and each cache a name that ends with "_cache"')
@@ -137,15 +137,15 @@ class Reads:
             if not keeps_caches:
                 self.forget()  # a cache may say that what is undone now has been done
             machine.put_back(before)
-            self._sample.mark()
-        self._doubt_cache(name, changed)
+            self._baseline.mark()
+        self._report_doubtful_cache(name, changed)
 
     def _caches_among(self, changed: list[str], read: str, old: dict[str, Any]) -> list[str]:
         """A private flag that changes together with a cache tells whether that is up to date."""
         caches = [attribute for attribute in changed if self._may_be_cache(attribute, read, old)]
         flags = [attribute for attribute in changed if attribute.startswith("_") and isinstance(old.get(attribute), bool)]
-        hazards = self._machine.hazards.get(read)
-        fills_cache = caches or (hazards and hazards.writes & self._caches)
+        footprint = self._machine.footprints.get(read)
+        fills_cache = caches or (footprint and footprint.writes & self._caches)
         return sorted({*caches, *flags}) if fills_cache else caches
 
     def _may_be_cache(self, attribute: str, read: str, old: dict[str, Any]) -> bool:
@@ -164,19 +164,19 @@ class Reads:
                 state[name] = None  # so that put_back leaves the value alone
 
     def _is_setter(self, name: str, result: Result) -> bool:
-        hazards = self._machine.hazards.get(name)
-        if hazards is None or hazards.is_setter is None:
+        footprint = self._machine.footprints.get(name)
+        if footprint is None or footprint.is_setter is None:
             return result.value is None and result.error is None
-        return hazards.is_setter
+        return footprint.is_setter
 
-    def _is_at_rest(self, read: str, look: Look, first: Result, old: dict[str, Any], after: dict[str, str]) -> bool:
+    def _is_repeatable(self, read: str, look: Look, first: Result, old: dict[str, Any], after: dict[str, str]) -> bool:
         """Returns whether further reads find the same and change nothing, except for statistics, as with a filled cache."""
         machine = self._machine
         second = self._try(look)
         is_same = _are_alike(first, second)
         if not is_same and all(_are_alike(second, self._try(look)) for _ in range(REPEATS)):
             return False
-        further = differing(after, meaning(machine.codec, machine.state(machine.target)))
+        further = differing(after, comparable_form(machine.codec, machine.state(machine.target)))
         return all(is_same and self._may_be_cache(name, read, old) and not machine.is_used(name) for name in further)
 
 

@@ -73,7 +73,7 @@ class Remote:
     async def store(self, position: Query, data: bytes) -> None:
         await self._agent.call("PUT", self.path + "/checkpoint", position, data)
 
-    async def vouch(self, position: Query, data: bytes) -> None:
+    async def mark_checked(self, position: Query, data: bytes) -> None:
         """Records that a checkpoint agrees with the outcomes. After a load, the agent first reports one that lacks such a record."""
         loads = self.loads
         query = {**position, "sha256": hashlib.sha256(data).hexdigest()}

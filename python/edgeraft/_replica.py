@@ -24,7 +24,7 @@ from ._results import Result, detached
 
 MAX_CALLS = 32  # at the agent at a time; further ones wait here
 AHEAD_SECONDS = 1  # for which a stale read waits for the outcome of a step that has run already
-PARTING_SECONDS = 10  # for which a program that ends waits for the cluster
+EXIT_WAIT_SECONDS = 10  # for which a program that ends waits for the cluster
 
 _replicas: weakref.WeakSet[Replica] = weakref.WeakSet()
 _starting = threading.Lock()  # for the followers of a forked child
@@ -40,11 +40,11 @@ def _after_fork() -> None:
 @atexit.register
 def _at_exit() -> None:
     for replica in list(_replicas):
-        replica.part()
+        replica.record_at_end()
 
 
 @functools.cache
-def _part_with_child(process: int) -> None:
+def _record_at_end_of_child(process: int) -> None:
     """A child of `multiprocessing` ends without atexit."""
     if "multiprocessing.util" in sys.modules:
         sys.modules["multiprocessing.util"].Finalize(None, _at_exit, exitpriority=0)
@@ -80,27 +80,27 @@ class Replica:
             await self._until(lambda: follower.has_state)
             if not self.stale:
                 await self._sync(shown, lambda: True)
-                settled = follower.keeper.ledger.settled
-                await self._until(lambda: self._listener.has_heard(min(settled, follower.keeper.ledger.settled)) and follower.checkpoints.are_sent())
+                settled = follower.view.ledger.settled
+                await self._until(lambda: self._listener.has_heard(min(settled, follower.view.ledger.settled)) and follower.checkpoints.are_sent())
                 await self._remote.clear_report()
         except BaseException:
             self.close()
             raise
 
     def close(self) -> None:
-        self.part()
+        self.record_at_end()
         self._closed = True
         self._listened_to = None
         if self._process == os.getpid():
             self._closer.detach()
             self._follower.end(Error("closed", "this replicated object was closed"))
 
-    def part(self) -> None:
+    def record_at_end(self) -> None:
         """Records what only this program knows. It blocks, because an event loop may have ended by then."""
-        if self._process == os.getpid() and not self._follower.signal.ended:
-            agent = Agent(Blocking(), self._agent.path, min(self._agent.timeout, PARTING_SECONDS))
+        if self._process == os.getpid() and not self._follower.condition.ended:
+            agent = Agent(Blocking(), self._agent.path, min(self._agent.timeout, EXIT_WAIT_SECONDS))
             with contextlib.suppress(Error):  # another program settles the steps then, and reports that
-                run(self._follower.settler.part(self._remote.through(agent)))
+                run(self._follower.settler.record_at_end(self._remote.through(agent)))
 
     def disown(self) -> None:
         if self._process:
@@ -132,7 +132,7 @@ class Replica:
     async def read(self, name: str, look: Callable[[Any], Any], *, stale: bool) -> Any:
         """Returns a copy of what look finds. Unless it may be stale, every acknowledged command is applied first."""
         follower = self._following()
-        keeper = follower.keeper
+        view = follower.view
         found = []
 
         def copy(target: object) -> Any:
@@ -140,22 +140,22 @@ class Replica:
             return value if isinstance(value, LOCAL_TYPES) else detached(value)
 
         def take() -> bool:
-            found.append(keeper.look(name, copy, stale=stale))
+            found.append(view.look(name, copy, stale=stale))
             return True
 
         if self._is_within(follower):
-            with follower.signal.guard:
-                return copy(self.machine.target) if keeper.runner.is_running else keeper.look(name, copy, stale=False)
-        early = keeper.early  # its method may have woken this reader
+            with follower.condition.guard:
+                return copy(self.machine.target) if view.runner.is_running else view.look(name, copy, stale=False)
+        early = view.early  # its method may have woken this reader
         if stale:
-            began = keeper.ahead_at
-            await follower.signal.until(lambda: not keeper.hides_a_run() or keeper.ahead_at != began, began + AHEAD_SECONDS - clock())
-            if keeper.ledger.open and follower.has_state:
-                with follower.signal.running():
-                    keeper.run_open_steps()
+            began = view.ahead_at
+            await follower.condition.until(lambda: not view.hides_a_run() or view.ahead_at != began, began + AHEAD_SECONDS - clock())
+            if view.ledger.open and follower.has_state:
+                with follower.condition.running():
+                    view.run_open_steps()
             await self._until(lambda: follower.has_state and take())
         else:
-            await self._until(lambda: not early or keeper.early != early)
+            await self._until(lambda: not early or view.early != early)
             async with self._slots:
                 await self._sync(await self._remote.show(), take)
         await follower.tell_finding()
@@ -163,8 +163,8 @@ class Replica:
 
     def _is_within(self, follower: Follower) -> bool:
         """Returns whether a hook or a command is the caller."""
-        with follower.signal.guard:
-            return follower.task == self._agent.io.me() or follower.keeper.runner.is_running
+        with follower.condition.guard:
+            return follower.task == self._agent.io.me() or follower.view.runner.is_running
 
     def _following(self) -> Follower:
         """Returns the follower of this process. A forked child starts its own at the first use."""
@@ -183,51 +183,51 @@ class Replica:
         self._closer = when_dropped(self.machine.target, io.deferred(self.close))
         self._process = os.getpid()
         self._follower.start()
-        _part_with_child(os.getpid())
+        _record_at_end_of_child(os.getpid())
 
     async def _commit(self, follower: Follower, entry: bytes) -> tuple[Result, StateError | None]:
         """Returns the result of a step, and what is wrong with the state after it."""
-        keeper = follower.keeper
+        view = follower.view
         answers: list[tuple[Result, StateError | None]] = []
 
         def is_answered() -> bool:
-            answer = keeper.answer(sender)
+            answer = view.answer(sender)
             answers[:] = [answer] if answer else []
             return bool(answer)
 
-        with follower.signal.guard:
-            sender, signed = keeper.sign(entry)
+        with follower.condition.guard:
+            sender, registered = view.register_call(entry)
         try:
-            with follower.signal.running():
-                with_outcome = keeper.run_early(signed, clock())
-            at = await self._append(follower, with_outcome, signed)
+            with follower.condition.running():
+                with_outcome = view.run_early(registered, clock())
+            at = await self._append(follower, with_outcome, registered)
             try:
-                await self._until(lambda: is_answered() or keeper.lineage != at["lineage"] or keeper.has(at["number"]), late="result_lost")
+                await self._until(lambda: is_answered() or view.lineage != at["lineage"] or view.shows(at["number"]), late="result_lost")
                 if not answers:  # the stream may have been in an earlier lineage
                     await self._reach(await self._remote.show(), lambda: is_answered() or True)
             except Error as error:
                 code = "result_lost" if follower.settler.stuck() else error.code
                 raise Error(code, f"{error.message}; the command was committed as number {at['number']}") from None
         finally:
-            with follower.signal.guard:
-                keeper.hang_up(sender, is_answered=bool(answers))
+            with follower.condition.guard:
+                view.stop_waiting(sender, is_answered=bool(answers))
             if not answers:  # a read may wait for the step
-                follower.signal.wake()
+                follower.condition.wake()
         if not answers:
             raise Error("result_lost", f"the command was committed as number {at['number']}, but a checkpoint or a restore has replaced it; do not repeat it unseen")
         return answers[0]
 
-    async def _append(self, follower: Follower, with_outcome: bytes, signed: bytes) -> dict[str, Any]:
-        entry = with_outcome if len(with_outcome) <= follower.settler.entry_bytes else signed
+    async def _append(self, follower: Follower, with_outcome: bytes, registered: bytes) -> dict[str, Any]:
+        entry = with_outcome if len(with_outcome) <= follower.settler.entry_bytes else registered
         try:
             return await self._remote.append(entry)
         except Error as error:
-            unstorable = follower.keeper.proposer.unstorable
+            unstorable = follower.view.proposer.unstorable
             if error.code == "checkpoint_needed" and unstorable:
                 raise Error(error.code, f"{error.message}: {unstorable.message}; a new version with @edgeraft.upgrade can mend it") from error
-            if error.code != "too_large" or entry == signed:
+            if error.code != "too_large" or entry == registered:
                 raise
-        return await self._remote.append(signed)
+        return await self._remote.append(registered)
 
     async def _sync(self, shown: dict[str, Any], then: Callable[[], bool]) -> None:
         """Calls `then` under the guard once the log records all that the object would show."""
@@ -236,7 +236,7 @@ class Replica:
 
         def look() -> bool:
             nonlocal has_additions
-            has_additions = follower.keeper.take_additions()
+            has_additions = follower.view.take_additions()
             return has_additions or then()
 
         await self._reach(shown, look)
@@ -248,28 +248,28 @@ class Replica:
     async def _reach(self, shown: dict[str, Any], then: Callable[[], bool]) -> None:
         """Calls `then` under the guard once the stream has come as far as the agent has shown the object."""
         follower = self._follower
-        with follower.signal.guard:
-            follower.keeper.readers += 1
-            if follower.keeper.ledger.open:
-                follower.signal.wake()
+        with follower.condition.guard:
+            follower.view.readers += 1
+            if follower.view.ledger.open:
+                follower.condition.wake()
         try:
-            while not await self._reach_in(follower.keeper.lineage, shown, then):
+            while not await self._reach_in(follower.view.lineage, shown, then):
                 shown = await self._remote.show()
         finally:
-            with follower.signal.guard:
-                follower.keeper.readers -= 1
+            with follower.condition.guard:
+                follower.view.readers -= 1
 
     async def _reach_in(self, lineage: str, shown: dict[str, Any], then: Callable[[], bool]) -> bool:
         """Returns False if the stream leaves this lineage first."""
         follower = self._follower
-        keeper = follower.keeper
+        view = follower.view
         reached = False
 
         def look() -> bool:
             nonlocal reached
-            is_current = follower.caught_up and keeper.lineage == shown["lineage"] and keeper.compared >= shown["checkpoint"]
-            reached = is_current and keeper.has(shown["number"]) and then()
-            return reached or keeper.lineage != lineage
+            is_current = follower.caught_up and view.lineage == shown["lineage"] and view.compared >= shown["checkpoint"]
+            reached = is_current and view.shows(shown["number"]) and then()
+            return reached or view.lineage != lineage
 
         follower.note_shown(shown)
         await self._until(look)
@@ -284,5 +284,5 @@ class Replica:
                 raise Error(stuck.code, stuck.message)
             return done()
 
-        if not await follower.signal.until(look, None if patient else self._agent.timeout):
+        if not await follower.condition.until(look, None if patient else self._agent.timeout):
             raise Error(late, "the object does not catch up; see edgeraft status, or whether a command or on_command is slow in this program or in the last caller")

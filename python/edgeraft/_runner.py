@@ -10,18 +10,18 @@ from typing import NamedTuple
 
 from ._diff import diff
 from ._entries import Outcome, Step, steps_sum
-from ._ledger import Batch, State
+from ._ledger import Settlement, State
 from ._machine import Lacking, Machine
 from ._notices import Notices
 from ._reads import Reads
 from ._results import Result, record
-from ._sample import Sample
+from ._stray_changes import Baseline
 from ._text import Text
 
 MAX_RESULTS_BYTES = 1 << 20  # of one outcome; further results are not recorded
 
 
-class Attempt(NamedTuple):
+class OwnOutcome(NamedTuple):
     """An outcome that this program has made, with the results as they were returned."""
 
     before: str
@@ -32,14 +32,14 @@ class Attempt(NamedTuple):
 class Runner:
     def __init__(self, machine: Machine, notices: Notices) -> None:
         self._machine = machine
-        self.sample = Sample(machine)
-        self.reads = Reads(machine, self.sample, notices)
+        self.baseline = Baseline(machine)
+        self.reads = Reads(machine, self.baseline, notices)
         self._base: State | None = None  # to which the object was aligned, if it has run only `ahead` since
         self.ahead: dict[Step, Result] = {}  # the oldest open steps, which have run from the ledger's state
         self.shown: object = None  # the object while callers have seen those steps, so that they do not run again and it stays alive
         self.ran = 0  # the number of the newest step that has had its side effects in this program
         self.is_running = False  # a method of the program is
-        self._attempts: dict[str | int, list[Attempt]] = {}  # by their first step, while that is open
+        self._own_outcomes: dict[str | int, list[OwnOutcome]] = {}  # by their first step, while that is open
 
     def discard(self) -> None:
         """Gives up the steps that have run ahead. The object stays as it is, so `align` is cheap if they come to count."""
@@ -49,7 +49,7 @@ class Runner:
 
     def forget(self, sender: str | None = None) -> None:
         """Drops the attempts for a step that may never be committed, or for all steps."""
-        self._attempts = {key: attempts for key, attempts in self._attempts.items() if sender not in (None, key)}
+        self._own_outcomes = {key: outcomes for key, outcomes in self._own_outcomes.items() if sender not in (None, key)}
 
     def align(self, state: State) -> bool:
         """Gives the object a state of the ledger. Returns whether it had that already."""
@@ -58,19 +58,19 @@ class Runner:
         machine = self._machine
         self.discard()
         machine.version = state.version
-        found = self.sample.try_encode()
+        found = self.baseline.try_encode()
         if found != state.text.data:
             self.reads.forget()
-            self.sample.drop()
+            self.baseline.drop()
             machine.put_back(state.text.data if state.version else machine.first)
-        loaded = self.sample.try_encode()
+        loaded = self.baseline.try_encode()
         self._base = state
         return loaded is not None and found == loaded
 
     def run(self, step: Step, *, skips: bool = False) -> None:
         """Runs the next step. Unless it `skips` a step that this program cannot run, that raises Lacking."""
         self.reads.forget()
-        self.sample.drop()
+        self.baseline.drop()
         self.is_running = True
         try:
             self.ahead[step] = self._machine.run(self._machine.target, step)
@@ -83,7 +83,7 @@ class Runner:
             raise
         finally:
             self.is_running = False
-        self.sample.mark()
+        self.baseline.mark()
         self.ran = max(self.ran, step.number)
 
     def run_all(self, steps: list[Step]) -> None:
@@ -95,31 +95,31 @@ class Runner:
     def conclude(self, before: Text, steps: list[Step]) -> tuple[Outcome, Text]:
         """Returns the outcome of the last steps that have run, and the state after them. Raises StateError."""
         results = [self.ahead[step] for step in steps]
-        change = diff(before.data, self.sample.encode())
+        change = diff(before.data, self.baseline.encode())
         after = before.patched(change)
-        self._attempts.setdefault(_key(steps[0]), []).append(Attempt(before.sum, after.sum, results))
+        self._own_outcomes.setdefault(_key(steps[0]), []).append(OwnOutcome(before.sum, after.sum, results))
         return Outcome(steps[0].number, steps_sum(steps), before.sum, after.sum, change, self._recorded(results)), after
 
-    def follow(self, batch: Batch, *, runs: bool) -> list[Result] | None:
+    def follow(self, settlement: Settlement, *, runs: bool) -> list[Result] | None:
         """Takes settled steps, and `runs` them unless they have had their side effects here. Returns this program's own
         results if it has made the same of the same state."""
-        own = self._attempted(batch)
-        if own or not runs or batch.steps[-1].number <= self.ran or any(step.switches_to for step in batch.steps):
+        own = self._take_own_results(settlement)
+        if own or not runs or settlement.steps[-1].number <= self.ran or any(step.switches_to for step in settlement.steps):
             self.discard()
             return own
-        self.sample.undo_stray_change()
-        self.align(batch.before)
-        for step in batch.steps:
+        self.baseline.undo_stray_change()
+        self.align(settlement.before)
+        for step in settlement.steps:
             self.run(step, skips=True)
         results = list(self.ahead.values())
-        return results if self.align(batch.after) else None
+        return results if self.align(settlement.after) else None
 
-    def _attempted(self, batch: Batch) -> list[Result] | None:
-        attempts = self._attempts.get(_key(batch.steps[0]), [])
-        for step in batch.steps:
-            self._attempts.pop(_key(step), None)
-        settled = (batch.before.text.sum, batch.after.text.sum, len(batch.steps))
-        return next((results for before, after, results in attempts if (before, after, len(results)) == settled), None)
+    def _take_own_results(self, settlement: Settlement) -> list[Result] | None:
+        outcomes = self._own_outcomes.get(_key(settlement.steps[0]), [])
+        for step in settlement.steps:
+            self._own_outcomes.pop(_key(step), None)
+        settled = (settlement.before.text.sum, settlement.after.text.sum, len(settlement.steps))
+        return next((results for before, after, results in outcomes if (before, after, len(results)) == settled), None)
 
     def _recorded(self, results: list[Result]) -> list[str]:
         room = MAX_RESULTS_BYTES

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from . import _json
 from ._entries import Settles, Step
 from ._machine import Machine
-from ._meaning import SMALL_BYTES, meaning
+from ._meaning import SMALL_BYTES, comparable_form
 
 KIND_DIGITS = 4  # begin a digest, and tell which attributes it covers
 
@@ -68,7 +68,7 @@ def _digest(machine: Machine, data: bytes, attributes: list[str]) -> str:
     is_exact = is_small or not (caches or b'["defaultdict",' in data)
     if not is_exact:
         state = {name: value for name, value in machine.decode(data).items() if name not in caches}
-        data = json.dumps(meaning(machine.codec, state), sort_keys=True).encode()
+        data = json.dumps(comparable_form(machine.codec, state), sort_keys=True).encode()
     elif not is_small:
         data = json.dumps(json.loads(data), sort_keys=True).encode()
     kind = zlib.crc32(ascii((is_small, is_exact, sorted(attributes), caches)).encode())

@@ -21,7 +21,7 @@ LONGEST_PAUSE = 2.0  # seconds between two tries
 RENEWALS_PER_TTL = 5  # the agent demands 4
 SAFE_SHARE = 0.8  # of the TTL, counted from just before a renewal was asked for
 # These end without the program's help.
-PASSING = TRANSIENT | {"unreachable", "not_founded", "upgrade_needed", "old_member", "lock_held", "lock_lost", "log_full", "disk_full"}
+TEMPORARY = TRANSIENT | {"unreachable", "not_founded", "upgrade_needed", "old_member", "lock_held", "lock_lost", "log_full", "disk_full"}
 
 
 def blocking(agent: Agent) -> Agent:
@@ -34,8 +34,8 @@ def ask(agent: Agent, method: str, path: str, query: Query, body: bytes = b"", s
     return run(agent.attempt(method, path, {**query, "timeout": milliseconds(0.9 * seconds)}, clock() + seconds, body, headers))[1]
 
 
-def is_passing(error: Error) -> bool:
-    return error.code in PASSING and not isinstance(error.__cause__, PermissionError)
+def is_temporary(error: Error) -> bool:
+    return error.code in TEMPORARY and not isinstance(error.__cause__, PermissionError)
 
 
 class Backoff:
@@ -71,7 +71,7 @@ class Session:
         self.fence: Query = {"lock": self._name, "token": self._token}
         self.headers: Callable[[], dict[str, str]] = dict  # of each renewal
         self.ended = threading.Event()
-        threading.Thread(target=self._keep, name="edgeraft session", daemon=True).start()
+        threading.Thread(target=self._keep_renewing, name="edgeraft session", daemon=True).start()
 
     def lease(self) -> Lease:
         """Returns a lease that a recent renewal confirms. Further renewals extend it, in place of the last one."""
@@ -118,7 +118,7 @@ class Session:
             if self._lease:
                 self._lease.extend(self._safe_until)
 
-    def _keep(self) -> None:
+    def _keep_renewing(self) -> None:
         ask_at = 0.0
         while not self.ended.wait(max(ask_at - clock(), 0)):
             asked = clock()

@@ -8,13 +8,13 @@ from . import _seals
 from ._checkpoints import Checkpoint, store
 from ._entries import REQUEST, Step, encode_outcomes
 from ._item import Error
-from ._keeper import Keeper
 from ._lease import clock
+from ._ledger_view import LedgerView
 from ._machine import Machine
 from ._meaning import SMALL_BYTES
 from ._proposer import Obstacle, Proposal
 from ._remote import Remote
-from ._signal import Signal
+from ._synchronization import Condition
 
 ENTRY_BYTES = 64 << 10  # the default of limits.command_bytes
 MIN_ENTRY_BYTES = 256
@@ -31,11 +31,11 @@ ASK_BYTES_A_SECOND = 200_000
 class Settler:
     """The guard of `signal` protects the keeper and the fields."""
 
-    def __init__(self, remote: Remote, machine: Machine, keeper: Keeper, signal: Signal) -> None:
+    def __init__(self, remote: Remote, machine: Machine, view: LedgerView, condition: Condition) -> None:
         self._remote = remote
         self._machine = machine
-        self._keeper = keeper
-        self._signal = signal
+        self._view = view
+        self._condition = condition
         self.is_current = False  # a leader has confirmed the stream, and is still there
         self.entry_bytes = ENTRY_BYTES  # that the agent takes, as far as is known
         self._sending: Proposal | None = None
@@ -47,41 +47,41 @@ class Settler:
         return self._stuck[1] if self._stuck and self._is_oldest(self._stuck[0]) else None
 
     async def run(self) -> None:
-        keeper = self._keeper
+        view = self._view
         while True:
-            await self._signal.when(lambda: self.is_current and bool(keeper.ledger.open), None)
-            if not await self._signal.when(lambda: self.is_current and bool(keeper.to_settle(clock())), TICK_SECONDS):
+            await self._condition.when(lambda: self.is_current and bool(view.ledger.open), None)
+            if not await self._condition.when(lambda: self.is_current and bool(view.to_settle(clock())), TICK_SECONDS):
                 continue
             try:
-                with self._signal.running():
-                    oldest = keeper.ledger.open[:1]
+                with self._condition.running():
+                    oldest = view.ledger.open[:1]
                     self._sending = proposal = self._propose()
-                    finding = keeper.notices.take_finding()
+                    finding = view.notices.take_finding()
             except Obstacle as obstacle:
-                await self._get_past(oldest[0], obstacle)
+                await self._handle_obstacle(oldest[0], obstacle)
                 continue
-            self._signal.wake()
+            self._condition.wake()
             while not await self._remote.report_unsure(finding):  # before the outcome that it is about, so that no crash hides it
-                await self._signal.sleep(FIRST_PAUSE)
+                await self._condition.sleep(FIRST_PAUSE)
             if proposal:
                 await self._send(proposal)
             self._sending = None
 
-    async def part(self, remote: Remote) -> None:
+    async def record_at_end(self, remote: Remote) -> None:
         """Records what only this program knows, at its end. It needs no task of the program to be running."""
-        keeper = self._keeper
-        with self._signal.running():
-            keeper.is_ending = True
-            ledger = keeper.ledger
-            owed = self._sending if keeper.owes_outcome() else None
-            if keeper.runner.shown is not None:
-                owed = keeper.propose(list(keeper.runner.ahead), clock(), has_asked=True)
+        view = self._view
+        with self._condition.running():
+            view.is_ending = True
+            ledger = view.ledger
+            owed = self._sending if view.owes_outcome() else None
+            if view.runner.shown is not None:
+                owed = view.propose(list(view.runner.ahead), clock(), has_asked=True)
             owed = owed if owed and self._is_open(owed) else None
-            last = Checkpoint(keeper.lineage, *(owed.ends[0] if owed else (ledger.settled, ledger.state.text)))
-            is_unstored = keeper.has_called and (owed or ledger.last_step > keeper.compared)
-            farewell = keeper.farewell() if keeper.has_called else None
-            keeper.has_called = False
-            finding = keeper.notices.take_finding()
+            last = Checkpoint(view.lineage, *(owed.ends[0] if owed else (ledger.settled, ledger.state.text)))
+            is_unstored = view.has_called and (owed or ledger.last_step > view.compared)
+            end_marker = view.end_marker() if view.has_called else None
+            view.has_called = False
+            finding = view.notices.take_finding()
         await remote.report_unsure(finding)
         if owed:
             try:
@@ -90,8 +90,8 @@ class Settler:
                 if error.code not in NO_ROOM:
                     raise
                 await store(remote, last)
-        if farewell:
-            await remote.append_note(farewell)
+        if end_marker:
+            await remote.append_note(end_marker)
         if is_unstored:
             await self._hand_over(remote, last)
 
@@ -99,29 +99,29 @@ class Settler:
         """An earlier module would run this program's commands again. So it gets their state, or else a seal to check."""
         data = last.text.data
         if len(data) <= SMALL_BYTES and self.is_current:  # vouching needs a leader
-            await remote.vouch(last.position(), data)
+            await remote.mark_checked(last.position(), data)
             await remote.hand_over("/checkpoint", {**last.position(), "later": "true"}, data)
         else:
             await remote.hand_over("/seal", last.position(), _seals.encode_seal(self._machine, last.number, data))
 
     def _propose(self) -> Proposal | None:
-        chosen = self._keeper.to_settle(clock())
+        chosen = self._view.to_settle(clock())
         has_asked = self._asked is not None and self._is_oldest(self._asked)
-        return self._keeper.propose(chosen, clock(), has_asked=has_asked) if chosen else None
+        return self._view.propose(chosen, clock(), has_asked=has_asked) if chosen else None
 
     def _is_oldest(self, step: Step) -> bool:
-        return self._keeper.ledger.open[:1] == [step]
+        return self._view.ledger.open[:1] == [step]
 
     def _is_open(self, proposal: Proposal) -> bool:
-        with self._signal.guard:
-            return any(step.number == proposal.last for step in self._keeper.ledger.open)
+        with self._condition.guard:
+            return any(step.number == proposal.last for step in self._view.ledger.open)
 
     async def _send(self, proposal: Proposal) -> None:
         """Returns when the stream has brought the outcomes, or they are of no use any more."""
-        keeper = self._keeper
-        ledger = keeper.ledger
+        view = self._view
+        ledger = view.ledger
         pause = FIRST_PAUSE
-        while keeper.ledger is ledger and self._is_open(proposal):
+        while view.ledger is ledger and self._is_open(proposal):
             try:
                 number = await self._append(self._remote, proposal)
             except Error as error:
@@ -129,10 +129,10 @@ class Settler:
                     return
                 if error.code not in NO_ROOM | TRY_AGAIN and not self._remote.is_transient(error):
                     raise
-                await self._signal.sleep(pause)
+                await self._condition.sleep(pause)
                 pause = min(2 * pause, LAST_PAUSE)
             else:
-                await self._signal.when(lambda: keeper.ledger is not ledger or ledger.number >= number, None)  # noqa: B023 - it is awaited at once
+                await self._condition.when(lambda: view.ledger is not ledger or ledger.number >= number, None)  # noqa: B023 - it is awaited at once
                 return
 
     async def _append(self, remote: Remote, proposal: Proposal) -> int:
@@ -149,36 +149,36 @@ class Settler:
     async def _make_room(self, proposal: Proposal) -> bool:
         """Stores the settled state. If that is stored already, it stores a checkpoint in place of the outcome. Returns
         False if the outcome is only a guess, which can wait until its step is the oldest."""
-        keeper = self._keeper
-        with self._signal.guard:
-            ledger = keeper.ledger
+        view = self._view
+        with self._condition.guard:
+            ledger = view.ledger
             first = proposal.outcomes[0]
-            if ledger.last_step > keeper.compared:
-                checkpoint = Checkpoint(keeper.lineage, ledger.settled, ledger.state.text)
+            if ledger.last_step > view.compared:
+                checkpoint = Checkpoint(view.lineage, ledger.settled, ledger.state.text)
             elif ledger.open and (first.first, first.before) == (ledger.open[0].number, ledger.state.text.sum):
-                checkpoint = Checkpoint(keeper.lineage, *proposal.ends[0])
+                checkpoint = Checkpoint(view.lineage, *proposal.ends[0])
             else:
                 return False
         if not await store(self._remote, checkpoint):
-            await self._signal.until(lambda: keeper.ledger is not ledger or keeper.compared >= checkpoint.number, ASK_SECONDS)
+            await self._condition.until(lambda: view.ledger is not ledger or view.compared >= checkpoint.number, ASK_SECONDS)
         return True
 
-    async def _get_past(self, oldest: Step, obstacle: Obstacle) -> None:
+    async def _handle_obstacle(self, oldest: Step, obstacle: Obstacle) -> None:
         """Asks the other programs for their state. If none answers, callers get an error until the step is settled."""
         if oldest is not self._asked:
             await self._ask(oldest)
             return
-        error = self._remote.explain(obstacle, self._keeper.ledger.number)
+        error = self._remote.explain(obstacle, self._view.ledger.number)
         await self._remote.report(error)
-        with self._signal.guard:
+        with self._condition.guard:
             self._stuck = (oldest, error)
-        self._signal.wake()
-        await self._signal.until(lambda: not self._is_oldest(oldest), None)
+        self._condition.wake()
+        await self._condition.until(lambda: not self._is_oldest(oldest), None)
         await self._remote.clear_report()
 
     async def _ask(self, oldest: Step) -> None:
-        if not self._keeper.is_requested:
+        if not self._view.is_requested:
             with contextlib.suppress(Error):  # without room, a program may still settle the step
                 await self._remote.append_note(REQUEST)
-        await self._signal.when(lambda: not self._is_oldest(oldest), ASK_SECONDS + self._keeper.ledger.state.text.size / ASK_BYTES_A_SECOND)
+        await self._condition.when(lambda: not self._is_oldest(oldest), ASK_SECONDS + self._view.ledger.state.text.size / ASK_BYTES_A_SECOND)
         self._asked = oldest

@@ -30,8 +30,8 @@ class Source:
 class Walk:
     """Collects the functions that one member of a class may run."""
 
-    def __init__(self, home: type, version: int, sources: dict[str, Source]) -> None:
-        self._home = home
+    def __init__(self, object_class: type, version: int, sources: dict[str, Source]) -> None:
+        self._object_class = object_class
         self._version = version
         self._sources = sources
         self._seen: set[Any] = set()
@@ -60,7 +60,7 @@ class Walk:
             self._seen.add(value)
             for wrapped in enclosed(value):
                 self.code(wrapped)
-            if is_own(value.__module__, self._home) and not _is_generated(value):
+            if is_own(value.__module__, self._object_class) and not _is_generated(value):
                 self._function(value)
 
     def _function(self, function: FunctionType) -> None:
@@ -76,13 +76,13 @@ class Walk:
             self.has_source = False
             global_names = own_members = names
         if "getattr" in global_names:  # it may pick any method
-            own_members = own_members | {name for name in dir(self._home) if not name.startswith("__")}
+            own_members = own_members | {name for name in dir(self._object_class) if not name.startswith("__")}
         for name in global_names:
             self._global(function.__globals__, name, names)
-        for base in self._home.__mro__:
+        for base in self._object_class.__mro__:
             self._members(base, own_members)
         for value in list(function.__globals__.values()):  # the state may hold their values
-            if issubclass(type(value), type) and value not in self._home.__mro__ and form_of(value):
+            if issubclass(type(value), type) and value not in self._object_class.__mro__ and form_of(value):
                 self._members(value, names)
 
     def _global(self, namespace: dict[str, Any], name: str, attributes: set[str]) -> None:
@@ -93,19 +93,19 @@ class Walk:
         self._seen.add(key)
         value = namespace.get(name)
         self.code(value)
-        if type(value) is ModuleType and is_own(value.__name__, self._home):
+        if type(value) is ModuleType and is_own(value.__name__, self._object_class):
             for attribute in attributes & vars(value).keys():
                 self._global(vars(value), attribute, attributes)
         elif issubclass(type(value), type):
             self._class(value, attributes)  # type: ignore[arg-type]
 
     def _class(self, kind: type, attributes: set[str]) -> None:
-        made = set() if kind in self._home.__mro__ else CONSTRUCTORS | set(getattr(kind, "__dataclass_fields__", ()))
+        made = set() if kind in self._object_class.__mro__ else CONSTRUCTORS | set(getattr(kind, "__dataclass_fields__", ()))
         for base in kind.__mro__:
             self._members(base, attributes | made)
 
     def _members(self, kind: type, names: set[str]) -> None:
-        if is_own(kind.__module__, self._home):
+        if is_own(kind.__module__, self._object_class):
             for name in names:
                 self.code(vars(kind).get(name))
 

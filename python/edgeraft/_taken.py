@@ -9,7 +9,7 @@ from typing import TypeVar
 
 from ._agent import Agent
 from ._attempt import Attempt
-from ._background import PARTING_SECONDS
+from ._background import EXIT_WAIT_SECONDS
 from ._consumer import Consumer
 from ._http import run, when_dropped
 
@@ -60,7 +60,7 @@ class Taken:
             reason = text[:REASON_CHARACTERS].encode(errors="replace")
             await background.call(self._agent.io, partial(finish, "fail", reason, self._agent.timeout))
         else:
-            await background.call(self._agent.io, partial(finish, "return", b"", self._agent.timeout), PARTING_SECONDS)
+            await background.call(self._agent.io, partial(finish, "return", b"", self._agent.timeout), EXIT_WAIT_SECONDS)
 
 
 class BlockingTaken(Taken):

@@ -17,7 +17,7 @@ class Turn(NamedTuple):
 
     program: str  # its name in the steps that it sends
     now: float
-    moved_at: float  # when the oldest open step last had a sign of life
+    progress_at: float  # when the oldest open step last had a sign of life
     state_bytes: int
     is_needed: bool  # a read or a hook waits for the state
     guessed: int  # the number of the newest own step for which it has offered an outcome
@@ -48,10 +48,10 @@ def _leading(steps: list[Step], turn: Turn) -> list[Step]:
     """Returns the oldest open steps, as far as they are up to this program."""
     oldest = steps[0]
     is_abandoned = oldest.settles is not Settles.ANYONE and not turn.is_own(oldest)
-    if is_abandoned and not turn.has_waited(turn.moved_at):
+    if is_abandoned and not turn.has_waited(turn.progress_at):
         return []
     is_needed = turn.is_needed or any(map(turn.is_own, steps))
-    if oldest.settles is Settles.ANYONE and not is_needed and turn.now < turn.moved_at + HELP_SECONDS + turn.delay:
+    if oldest.settles is Settles.ANYONE and not is_needed and turn.now < turn.progress_at + HELP_SECONDS + turn.delay:
         return []
 
     def is_up_to_me(step: Step) -> bool:

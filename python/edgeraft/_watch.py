@@ -35,7 +35,7 @@ class Stream:
         self._deadline = deadline
         self._wants_commands = commands
         self._asks_commands = commands  # an older agent refuses that, and has the commands among the changes
-        self._modern = True  # agents up to release 0.3 refuse some parameters
+        self._is_recent_agent = True  # agents up to release 0.3 refuse some parameters
         self._answer: Answer | None = None
         self._pause = FIRST_PAUSE
         self._away_since: float | None = None  # the agent has not answered since then
@@ -74,7 +74,7 @@ class Stream:
         query = position.query(self._prefix)
         if self._asks_commands:
             query.update(commands="true", prefix=None)
-        if self._modern:
+        if self._is_recent_agent:
             query.update(consistency(self._stale), progress="true", cluster=position.cluster or None)
         self._answer = answer = await agent.open("GET", "/v1/watch", query, self._deadline or clock() + agent.timeout)
         try:
@@ -98,8 +98,8 @@ class Stream:
         if error.code == "bad_request" and self._asks_commands:
             self._asks_commands = False
             return False
-        if error.code == "bad_request" and self._modern:
-            self._modern = False
+        if error.code == "bad_request" and self._is_recent_agent:
+            self._is_recent_agent = False
             return False
         is_away = self._agent.is_transient(error)
         is_late = self._deadline is not None and clock() >= self._deadline

@@ -82,7 +82,7 @@ class _Working(Generic[J]):
             raise
         except BaseException:  # a cancellation
             wait.abort()
-            consumer.background.post(partial(consumer.rest, wait))
+            consumer.background.post(partial(consumer.pause_after_cancellation, wait))
             raise
         return None
 

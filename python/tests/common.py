@@ -67,4 +67,4 @@ class ObjectTest(AgentTest):
 
     def killed(self):
         """Programs that end record nothing more, as at a power cut."""
-        return mock.patch.object(Replica, "part")
+        return mock.patch.object(Replica, "record_at_end")

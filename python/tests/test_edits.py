@@ -96,7 +96,7 @@ class EditTest(ObjectTest):
     def await_that(self, bank, condition):
         """Waits until something holds of a program's keeper."""
         follower = bank._edgeraft.replica._follower
-        self.assertTrue(run(follower.signal.until(lambda: condition(follower.keeper), 120)))
+        self.assertTrue(run(follower.condition.until(lambda: condition(follower.view), 120)))
 
     def way_out(self, message):
         return mock.patch.dict(os.environ, [re.search(r"(EDGERAFT_REPLAY)=(\S+)", message).groups()])
@@ -156,13 +156,13 @@ class TestEdits(EditTest):
     def test_an_idle_program_settles_a_command_from_curl(self):
         with self.killed(), self.start() as bank:
             number = self.deposit_by_curl()
-            self.await_that(bank, lambda keeper: keeper.ledger.settled >= number)
+            self.await_that(bank, lambda view: view.ledger.settled >= number)
         self.assertEqual(self.start(WITH_FEE).balance, 105)
 
     def test_a_stale_read_shows_an_open_command_from_curl(self):
         with mock.patch("edgeraft._turns.HELP_SECONDS", 1000), self.start() as bank:
             number = self.deposit_by_curl()
-            self.await_that(bank, lambda keeper: keeper.ledger.number >= number)
+            self.await_that(bank, lambda view: view.ledger.number >= number)
             self.assertEqual((edgeraft.stale(bank).balance, self.ask("GET")["number"]), (105, number))
 
     def test_a_new_attribute_stays_as_a_read_has_shown_it(self):
@@ -199,7 +199,7 @@ class TestEdits(EditTest):
         self.assertIn("depsit", message)
         with self.way_out(message):
             self.start()
-        self.await_that(bank, lambda keeper: keeper.ledger.settled >= number)
+        self.await_that(bank, lambda view: view.ledger.settled >= number)
         self.assertEqual((bank.deposit(5), self.stopped()), (105, []))
 
     def test_the_code_of_the_caller_decides_under_contention(self):
@@ -254,7 +254,7 @@ class TestMistakes(EditTest):
 
     def test_a_read_is_noticed_that_changes_a_large_state_only_later(self):
         late_memo = "return self._cache.setdefault", "return self.balance > 100 and self._cache.setdefault"
-        with mock.patch("edgeraft._sample.SAMPLE_SHARE", 10**9), self.start(late_memo, ("_cache", "_memo"), padding=LARGE) as bank:
+        with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.start(late_memo, ("_cache", "_memo"), padding=LARGE) as bank:
             self.assertEqual([bank.withdraw(0), bank.doubled(), bank.deposit(1), bank.doubled(), bank.deposit(1)], [100, False, 101, 202, 102])
             self.fails("state_changed", bank.withdraw, 30)
         self.assertEqual(self.start(late_memo, ("_cache", "_memo"), padding=LARGE).balance, 102)
@@ -264,7 +264,7 @@ class TestMistakes(EditTest):
         for fill in "self.jobs[0].setdefault('_twice', 202)", "self.jobs[0]['pins'].setdefault(4, 0) + 202":
             edits = with_job, ("return self._cache.setdefault(self.balance, 2 * self.balance)", f"return self.balance > 100 and {fill}"), ("_cache", "other")
             for padding in 0, LARGE:
-                with mock.patch("edgeraft._sample.SAMPLE_SHARE", 10**9), self.start(*edits, padding=padding) as bank:
+                with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.start(*edits, padding=padding) as bank:
                     self.assertEqual([bank.doubled(), bank.deposit(1), bank.doubled(), bank.doubled(), bank.deposit(1)], [False, 101, 202, 202, 102])
                 self.assertEqual(self.start(*edits, padding=padding).jobs, [{"name": "water", "pins": {17: 1}}])
                 self.delete()
@@ -278,7 +278,7 @@ class TestMistakes(EditTest):
     def test_a_change_of_the_original_is_undone(self):
         for padding in 0, LARGE, HUGE:
             original = self.bank(padding=padding)
-            with mock.patch("edgeraft._sample.SAMPLE_SHARE", 10**9), self.replicate(original) as bank:
+            with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.replicate(original) as bank:
                 for balance in 101, 102, 103:
                     original.balance = 0
                     self.assertIn("balance", self.fails("state_changed", bank.deposit, 1))
@@ -288,7 +288,7 @@ class TestMistakes(EditTest):
     def test_no_read_shows_a_replaced_attribute_of_a_large_state(self):
         for padding in LARGE, HUGE:
             original = self.bank(padding=padding)
-            with mock.patch("edgeraft._sample.SAMPLE_SHARE", 10**9), self.replicate(original) as bank:
+            with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.replicate(original) as bank:
                 self.assertEqual([bank.balance, bank.deposit(1)], [100, 101])
                 original.balance = 0
                 self.assertEqual(bank.balance, 101)
@@ -298,10 +298,10 @@ class TestMistakes(EditTest):
     def test_a_change_deep_in_a_large_state_ends_with_the_next_checkpoint(self):
         for padding in LARGE, HUGE:
             original = self.bank(padding=padding)
-            with mock.patch("edgeraft._sample.SAMPLE_SHARE", 10**9), self.replicate(original) as bank:
+            with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.replicate(original) as bank:
                 bank.add("[1]")
                 self.assertEqual(bank.jobs, [[1]])
-                self.await_that(bank, lambda keeper: not keeper.ledger.open)
+                self.await_that(bank, lambda view: not view.ledger.open)
                 original.jobs[0][0] = 2
                 self.ask("POST", "/append", REQUEST)
                 self.await_checkpoint()

@@ -124,7 +124,7 @@ class TestOutcomes(OutcomeTest):
             self.assertRaises(SystemExit, notes.answer, halves)
             self.assertEqual(notes.notes, [])
             number = self.by_curl("answer", halves)
-            self.await_that(notes, lambda keeper: keeper.ledger.number >= number)
+            self.await_that(notes, lambda view: view.ledger.number >= number)
             self.assertRaises(SystemExit, edgeraft.stale(notes).count)
             self.assertEqual(notes.notes, [1, 2])
 
@@ -194,8 +194,8 @@ class TestOutcomes(OutcomeTest):
     def test_a_caller_that_another_program_has_overtaken(self):
         notes = self.replicate(Notes())
         other = self.replicate(Notes())
-        keeper = notes._edgeraft.replica._follower.keeper
-        with mock.patch.multiple(keeper, to_settle=lambda now: [], _calm_at=float("inf")), mock.patch("edgeraft._turns.DEAD_SECONDS", 0):
+        view = notes._edgeraft.replica._follower.view
+        with mock.patch.multiple(view, to_settle=lambda now: [], _may_run_early_at=float("inf")), mock.patch("edgeraft._turns.DEAD_SECONDS", 0):
             self.assertEqual(notes.draw(8), other.notes[0])
             self.assertEqual(notes.answer("'x' * 2000"), "x" * 2000)
             self.fails("result_lost", notes.draw, 1000)
@@ -253,12 +253,12 @@ class TestOutcomes(OutcomeTest):
             self.assertEqual(notes.answer("stand_in.count()"), 0)
 
 
-@mock.patch("edgeraft._keeper.LATE_SECONDS", 1000)
-@mock.patch("edgeraft._keeper.PROOF_SECONDS", 0)
+@mock.patch("edgeraft._ledger_view.LATE_SECONDS", 1000)
+@mock.patch("edgeraft._ledger_view.PROOF_SECONDS", 0)
 class TestLargeStates(OutcomeTest):
     def run_program(self, code):
         """Returns what it prints."""
-        head = f"import asyncio, edgeraft, os; from test_outcomes import Notes; edgeraft._keeper.LATE_SECONDS = 1000; NAME = {self.name!r}; notes = Notes({HUGE})\n"
+        head = f"import asyncio, edgeraft, os; from test_outcomes import Notes; edgeraft._ledger_view.LATE_SECONDS = 1000; NAME = {self.name!r}; notes = Notes({HUGE})\n"
         python = os.environ.get("EDGERAFT_TEST_PYTHON", sys.executable).split()  # another Python may need its own loader
         return subprocess.run([*python, "-c", head + code], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
 
@@ -277,7 +277,7 @@ class TestLargeStates(OutcomeTest):
 
     def test_a_stray_change_after_a_first_call_is_not_stored(self):
         original = Notes(HUGE)
-        with mock.patch("edgeraft._sample.SAMPLE_SHARE", 10**9), self.replicate(original) as notes:
+        with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.replicate(original) as notes:
             notes.add([1])
             original.notes[0][0] = 2
         self.assertEqual(self.replicate(Notes(HUGE)).notes, [[1]])
@@ -285,9 +285,9 @@ class TestLargeStates(OutcomeTest):
     def settle(self, notes):
         self.by_curl("answer", "0")
         notes.count()
-        self.await_that(notes, lambda keeper: not keeper.ledger.open)
+        self.await_that(notes, lambda view: not view.ledger.open)
 
-    @mock.patch("edgeraft._sample.SAMPLE_SHARE", 10**9)
+    @mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9)
     def test_a_stray_change_between_unchecked_calls_is_a_finding_and_ends_them(self):
         original = Notes(HUGE)
         with self.replicate(original) as notes:
@@ -307,7 +307,7 @@ class TestLargeStates(OutcomeTest):
             self.fails("state_changed", notes.add, [1])
         self.assertEqual(self.replicate(Notes(HUGE)).notes, [[2]] + [[1]] * 7)
 
-    @mock.patch("edgeraft._sample.SAMPLE_SHARE", 10**9)
+    @mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9)
     def test_a_command_that_does_not_repeat_is_no_finding_and_waits_for_its_outcome(self):
         with self.killed(), self.replicate(Notes(HUGE)) as notes:
             notes.add("a")
@@ -319,7 +319,7 @@ class TestLargeStates(OutcomeTest):
             drawn.append(notes.draw(4))
         self.assertEqual((self.replicate(Notes(HUGE)).notes, self.unsure()), (["a", *drawn], ""))
 
-    @mock.patch("edgeraft._sample.SAMPLE_SHARE", 10**9)
+    @mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9)
     def test_a_coarse_clock_is_no_finding(self):
         clock = [0]
         with mock.patch.dict(globals(), clock=clock), self.replicate(Notes(HUGE)) as notes:
@@ -330,10 +330,10 @@ class TestLargeStates(OutcomeTest):
                 self.settle(notes)
         self.assertEqual(self.unsure(), "")
 
-    @mock.patch("edgeraft._sample.SAMPLE_SHARE", 10**9)
+    @mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9)
     def test_a_short_burst_proves_nothing(self):
         clock = [0]
-        with mock.patch("edgeraft._keeper.PROOF_SECONDS", 1000), mock.patch.dict(globals(), clock=clock), self.replicate(Notes(HUGE)) as notes:
+        with mock.patch("edgeraft._ledger_view.PROOF_SECONDS", 1000), mock.patch.dict(globals(), clock=clock), self.replicate(Notes(HUGE)) as notes:
             for tick in 0, 1:
                 notes.answer("self.notes.append(clock[0])")
                 clock[0] += tick
@@ -343,8 +343,8 @@ class TestLargeStates(OutcomeTest):
     def test_a_call_that_has_not_returned_at_the_end_is_no_finding(self):
         with self.replicate(Notes(HUGE)) as notes:
             drawn = notes.draw(4)
-            keeper = notes._edgeraft.replica._follower.keeper
-            _, in_flight = keeper.sign(b'{"call":"add","args":["a"]}')
+            view = notes._edgeraft.replica._follower.view
+            _, in_flight = view.register_call(b'{"call":"add","args":["a"]}')
         self.ask("POST", "/append", in_flight)
         with mock.patch("edgeraft._turns.DEAD_SECONDS", 0):
             self.assertEqual((self.replicate(Notes(HUGE)).notes, self.unsure()), ([drawn, "a"], ""))
@@ -409,7 +409,7 @@ class TestForeignCheckpoints(OutcomeTest):
                 drawn += [notes.draw(4) for _ in range(later_calls)]
                 self.store(number, "other")
                 self.assertEqual(notes.notes, drawn)
-                self.await_that(notes, lambda keeper, number=number: keeper.compared > number)
+                self.await_that(notes, lambda view, number=number: view.compared > number)
             with self.replicate(Notes()) as notes:
                 self.assertEqual(notes.notes, drawn)
             self.assertIn("different outcomes", self.unsure())
@@ -431,7 +431,7 @@ class TestForeignCheckpoints(OutcomeTest):
             self.store(self.by_curl("add", "b", id="earlier"), "a", "b")
             self.assertEqual([heard.get(timeout=120).result for _ in "ab"], [1, 2])
         checkpoints = notes._edgeraft.replica._follower.checkpoints
-        self.await_that(notes, lambda keeper: checkpoints.are_sent())  # or the next program finds no record of the comparison
+        self.await_that(notes, lambda view: checkpoints.are_sent())  # or the next program finds no record of the comparison
         self.assertEqual((notes.add("c"), self.replicate(Notes()).notes, self.unsure()), (3, ["a", "b", "c"], ""))
 
 

@@ -4,7 +4,7 @@ import threading
 from unittest import mock
 
 import edgeraft
-from edgeraft._presence import Keeper
+from edgeraft._presence import PresenceKey
 from own_agent import FOREVER, SHORT, OwnAgentTest
 
 
@@ -46,7 +46,7 @@ class TestPresence(OwnAgentTest):
 
     def test_a_put_before_the_key_has_appeared_is_newer(self):
         may_appear = threading.Event()
-        stay = Keeper.stay
+        stay = PresenceKey.stay
 
         async def main(put):
             may_appear.clear()
@@ -57,12 +57,12 @@ class TestPresence(OwnAgentTest):
                 self.assertEqual([change(), self.er["here"]], ["put", "ready"])
             self.assertEqual(change(), "expire")
 
-        with mock.patch.object(Keeper, "stay", lambda keeper: may_appear.wait() and stay(keeper)):
+        with mock.patch.object(PresenceKey, "stay", lambda presence_key: may_appear.wait() and stay(presence_key)):
             asyncio.run(main(self.er.put))
             asyncio.run(main(lambda *item: self.er.transaction(edgeraft.Put(*item))))
 
     def test_a_put_goes_with_a_block_whose_key_has_not_appeared(self):
-        with mock.patch.object(Keeper, "stay"), self.er.present("here", "starting", wait=False):
+        with mock.patch.object(PresenceKey, "stay"), self.er.present("here", "starting", wait=False):
             self.er["here"] = "ready"
             change = self.watch("here")
         self.assertEqual(change(), "delete")

@@ -89,7 +89,7 @@ class Shop:
 class TestCaches(ObjectTest):
     def shops(self):
         for padding in 0, LARGE:
-            with mock.patch("edgeraft._sample.SAMPLE_SHARE", 10**9), self.replicate(Shop(padding)) as shop:
+            with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.replicate(Shop(padding)) as shop:
                 yield shop
                 items = shop.items
             self.assertEqual(self.replicate(Shop(padding)).items, items)
@@ -200,9 +200,9 @@ class TestWritesThatLookLikeCaches(ObjectTest):
         self.assertEqual([club.show("ann"), club.fee("ann"), club.charge("bob"), club.points, self.unsure()], [None, 3, None, {"bob": -3}, ""])
 
 
-class TestHazards(EditTest):
-    def hazards(self, name, body, prelude=""):
-        return Machine(self.bank(("return net(amount)", body), ("FEE = 0", "FEE = 0\n" + prelude)), ()).hazards[name]
+class TestFootprints(EditTest):
+    def footprint(self, name, body, prelude=""):
+        return Machine(self.bank(("return net(amount)", body), ("FEE = 0", "FEE = 0\n" + prelude)), ()).footprints[name]
 
     def test_what_a_command_fills_is_no_cache(self):
         for fill in "self._cache[amount] = net(amount)", "dict.__setitem__(self._cache, amount, net(amount))":
@@ -224,4 +224,4 @@ class TestHazards(EditTest):
             "self.padding.split().pop()": set(),
             "found = {}; found[1] = self.balance": set(),
         }.items():
-            self.assertEqual(self.hazards("credit", body).writes, writes, body)
+            self.assertEqual(self.footprint("credit", body).writes, writes, body)

@@ -11,13 +11,13 @@ from unittest import mock
 
 import common  # noqa: F401 - it silences the log
 import edgeraft
-from edgeraft import _keeper, _sample, _turns
+from edgeraft import _ledger_view, _stray_changes, _turns
 from edgeraft._checkpoints import Checkpoint, Checkpoints, store
 from edgeraft._disputes import Verdict
-from edgeraft._entries import FAREWELL, Step, encode_outcomes
+from edgeraft._entries import END_MARKER, Step, encode_outcomes
 from edgeraft._http import run
-from edgeraft._keeper import Keeper
 from edgeraft._ledger import State
+from edgeraft._ledger_view import LedgerView
 from edgeraft._machine import Machine
 from edgeraft._remote import Remote
 from edgeraft._text import Text
@@ -54,23 +54,23 @@ class Program:
         self.target = Journal()
         self.machine = Machine(self.target, ())
         self.has_hook = world.rng.random() < 0.4
-        self.keeper = Keeper(self.machine, 0, has_hook=self.has_hook)
+        self.view = LedgerView(self.machine, 0, has_hook=self.has_hook)
         self.calls = {}  # by sender: the entry until it is committed
         self.entries = []  # of a proposal
         self.sent = 0
         self.remote = Remote(world, "journal", 1)
         self.checkpoints = Checkpoints(self.remote, None)
         self.take_checkpoint()
-        while self.keeper.ledger.number < len(world.log):
+        while self.view.ledger.number < len(world.log):
             self.receive()
-        self.keeper.is_replay = False
-        self.keeper.note_life(world.now)
+        self.view.is_replay = False
+        self.view.note_progress(world.now)
 
     def take_checkpoint(self):
         number, data = self.world.checkpoint
         text = Text.of(data)
-        self.remote.loads += self.keeper.is_beyond("lineage", number)
-        verdict, review = self.keeper.take_checkpoint("lineage", number, State(text, int(number > 0)), self.world.now)
+        self.remote.loads += self.view.is_beyond("lineage", number)
+        verdict, settled_results = self.view.take_checkpoint("lineage", number, State(text, int(number > 0)), self.world.now)
         if verdict is Verdict.RELOAD:
             self.entries = []
             self.sent = 0
@@ -78,33 +78,33 @@ class Program:
             self.world.append(encode_outcomes([], 0, "", 100)[0])
         else:
             self.checkpoints.note(Checkpoint("lineage", number, text, is_stored=True))
-        self.settle(review)
+        self.settle(settled_results)
 
     def receive(self):
         world = self.world
-        keeper = self.keeper
-        if keeper.compared < world.checkpoint[0] and world.horizon <= keeper.ledger.number:
+        view = self.view
+        if view.compared < world.checkpoint[0] and world.horizon <= view.ledger.number:
             self.take_checkpoint()
-        elif keeper.ledger.number < len(world.log):
-            keeper.take(*world.log[keeper.ledger.number], world.now)
+        elif view.ledger.number < len(world.log):
+            view.take(*world.log[view.ledger.number], world.now)
             self.settle(None)
 
-    def settle(self, review):
-        keeper = self.keeper
-        while review := review or keeper.settle(self.world.now):
-            for place, step in enumerate(review.steps):
+    def settle(self, settled_results):
+        view = self.view
+        while settled_results := settled_results or view.settle(self.world.now):
+            for place, step in enumerate(settled_results.steps):
                 if self.has_hook and step.name:
-                    self.world.see(review.result(place))
+                    self.world.see(settled_results.result(place))
                     self.world.seen += self.look(slice(-1, None), stale=False)
-            review = None
-        if checkpoint := keeper.due_checkpoint():
+            settled_results = None
+        if checkpoint := view.due_checkpoint():
             self.checkpoints.offer(checkpoint)
-        self.world.findings += filter(None, [keeper.notices.take_finding()])
+        self.world.findings += filter(None, [view.notices.take_finding()])
 
     def call(self):
         if len(self.calls) < 3 and not self.world.is_calm:
-            sender, entry = self.keeper.sign(self.world.entry(self.machine))
-            self.calls[sender] = self.keeper.run_early(entry, self.world.now)
+            sender, entry = self.view.register_call(self.world.entry(self.machine))
+            self.calls[sender] = self.view.run_early(entry, self.world.now)
 
     def commit(self):
         for sender, entry in self.calls.items():
@@ -114,37 +114,37 @@ class Program:
 
     def answer(self):
         for sender in list(self.calls):
-            if answer := self.keeper.answer(sender):
+            if answer := self.view.answer(sender):
                 assert answer[1] is None or (self.world.has_strays and answer[1].code == "state_changed"), answer
                 self.world.see(answer[0])
             if answer or (self.world.has_strangers and self.is_covered(sender)):
-                self.keeper.hang_up(sender, is_answered=bool(answer))
+                self.view.stop_waiting(sender, is_answered=bool(answer))
                 del self.calls[sender]
 
     def is_covered(self, sender):
-        return self.calls[sender] is None and any(sender.encode() + b'"' in data for _, data in self.world.log[:self.keeper.ledger.settled])
+        return self.calls[sender] is None and any(sender.encode() + b'"' in data for _, data in self.world.log[:self.view.ledger.settled])
 
     def propose(self):
-        keeper = self.keeper
+        view = self.view
         if self.entries:
             self.sent = self.world.append(self.entries.pop(0))
-        elif keeper.ledger.number >= self.sent and (chosen := keeper.to_settle(self.world.now)):
+        elif view.ledger.number >= self.sent and (chosen := view.to_settle(self.world.now)):
             self.offer(chosen)
 
     def offer(self, chosen):
-        proposal = self.keeper.propose(chosen, self.world.now, has_asked=True)
-        self.world.findings += filter(None, [self.keeper.notices.take_finding()])
+        proposal = self.view.propose(chosen, self.world.now, has_asked=True)
+        self.world.findings += filter(None, [self.view.notices.take_finding()])
         self.entries += encode_outcomes(proposal.outcomes, proposal.last, os.urandom(8).hex(), self.world.rng.choice([300, 60_000]))
 
     def read(self):
-        is_linearizable = self.keeper.has(len(self.world.log)) and self.keeper.compared == self.world.checkpoint[0]
+        is_linearizable = self.view.shows(len(self.world.log)) and self.view.compared == self.world.checkpoint[0]
         if not is_linearizable:
-            self.keeper.run_open_steps()
+            self.view.run_open_steps()
         self.world.seen += self.look(slice(None), stale=not is_linearizable) * is_linearizable
 
     def look(self, part, *, stale):
         try:
-            return self.keeper.look("lines", lambda journal: [list(line) for line in journal.lines[part]], stale=stale)
+            return self.view.look("lines", lambda journal: [list(line) for line in journal.lines[part]], stale=stale)
         except edgeraft.StateError:
             assert self.world.has_strays
             return []
@@ -154,13 +154,13 @@ class Program:
         if self.world.has_strays and self.target.lines:
             self.target.lines[0][1] = STRAY
 
-    def part(self):
+    def record_at_end(self):
         """Ends in order, as the settler does. Calls that are on their way may arrive later."""
-        keeper = self.keeper
-        keeper.is_ending = True
-        if keeper.runner.shown is not None:
-            self.offer(list(keeper.runner.ahead))
-        for entry in filter(None, [*self.entries, keeper.farewell()]):
+        view = self.view
+        view.is_ending = True
+        if view.runner.shown is not None:
+            self.offer(list(view.runner.ahead))
+        for entry in filter(None, [*self.entries, view.end_marker()]):
             self.world.append(entry)
         self.commit()
 
@@ -220,7 +220,7 @@ class World:
 
     def store_as_stranger(self):
         program = Program(self)
-        ledger = program.keeper.ledger
+        ledger = program.view.ledger
         number = self.rng.randint(self.checkpoint[0], ledger.number)
         twin = program.machine.copy(State(Text.of(self.checkpoint[1]), int(self.checkpoint[0] > 0)))
         for step in ledger.steps(self.checkpoint[0], number):
@@ -243,7 +243,7 @@ class World:
             if rng.random() < deaths:
                 self.programs[rng.randrange(len(self.programs))] = Program(self)
             if rng.random() < 0.005:
-                self.programs.pop(rng.randrange(len(self.programs))).part()
+                self.programs.pop(rng.randrange(len(self.programs))).record_at_end()
                 self.programs.append(Program(self))
             if rng.random() < 0.01:
                 self.append(self.entry(self.programs[0].machine))
@@ -258,16 +258,16 @@ class World:
         raise AssertionError("a call starves, or a step stays open")
 
     def is_done(self, program):
-        keeper = program.keeper
-        is_current = keeper.ledger.settled == len(self.log) and keeper.compared == self.checkpoint[0]
+        view = program.view
+        is_current = view.ledger.settled == len(self.log) and view.compared == self.checkpoint[0]
         return is_current and not program.calls and program.checkpoints.are_sent()
 
     def judge(self, may_differ):
         """Returns whether a result has changed."""
         fresh = Program(self)
-        states = {hashlib.sha256(program.keeper.ledger.state.text.data).digest() for program in [*self.programs, fresh]}
-        assert len(states) == 1 and not fresh.keeper.ledger.open, "the programs differ"
-        lines = fresh.keeper.look("lines", lambda journal: journal.lines, stale=False)
+        states = {hashlib.sha256(program.view.ledger.state.text.data).digest() for program in [*self.programs, fresh]}
+        assert len(states) == 1 and not fresh.view.ledger.open, "the programs differ"
+        lines = fresh.view.look("lines", lambda journal: journal.lines, stale=False)
         assert len({line[0] for line in lines}) == len(lines) == sum(data.startswith(b'{"call"') for _, data in self.log), "a call has not taken effect once"
         changed = [line for line in self.seen if line not in lines]
         assert not changed or (may_differ and self.is_random and self.findings), f"{changed[0]} was seen"
@@ -280,15 +280,15 @@ def short_of_time(seed):
     """Programs have no time to look at the whole state, or have it only now and then."""
     rng = random.Random(seed)
     share = rng.choice([0, 0, 0.4])
-    return mock.patch.object(_sample.Sample, "is_affordable", lambda sample: rng.random() < share)
+    return mock.patch.object(_stray_changes.Baseline, "is_affordable", lambda baseline: rng.random() < share)
 
 
 class TestTurns(unittest.TestCase):
     def test_a_slow_command_stays_with_its_caller(self):
         world = World(1)
-        step = Step(1, 0, 1, Program(world).keeper.sign(b'{"call":"add","args":[1,0]}')[1])
+        step = Step(1, 0, 1, Program(world).view.register_call(b'{"call":"add","args":[1,0]}')[1])
         for waited, settled in (9, []), (11, [step]):
-            turn = _turns.Turn("other", now=waited, moved_at=0, state_bytes=0, is_needed=True, guessed=0, delay=0)
+            turn = _turns.Turn("other", now=waited, progress_at=0, state_bytes=0, is_needed=True, guessed=0, delay=0)
             self.assertEqual(_turns.to_settle([step], turn), settled)
 
 
@@ -297,7 +297,7 @@ class TestSimulation(unittest.TestCase):
     def changes(self, *, has_strangers=False, may_differ=False):
         changes = 0
         for seed in range(SEEDS):
-            with self.subTest(seed=seed), mock.patch.object(_keeper, "random", random.Random(seed)):
+            with self.subTest(seed=seed), mock.patch.object(_ledger_view, "random", random.Random(seed)):
                 world = World(seed, has_strangers=has_strangers)
                 world.run()
                 changes += world.judge(may_differ and (has_strangers or not world.is_untroubled))
@@ -307,26 +307,26 @@ class TestSimulation(unittest.TestCase):
         self.assertEqual(self.changes(), 0)
 
     def test_a_result_of_a_large_state_changes_only_with_a_finding(self):
-        with mock.patch.object(_keeper, "LATE_BYTES", 60):
+        with mock.patch.object(_ledger_view, "LATE_BYTES", 60):
             self.assertGreater(self.changes(may_differ=True), 0)
 
-    @mock.patch.multiple(_keeper, LATE_BYTES=0, PROOF_SECONDS=0)
+    @mock.patch.multiple(_ledger_view, LATE_BYTES=0, PROOF_SECONDS=0)
     def test_a_stray_change_is_stored_only_with_a_finding(self):
         stored = 0
         for seed in range(2 * SEEDS):
-            with self.subTest(seed=seed), mock.patch.object(_keeper, "random", random.Random(seed)), short_of_time(seed):
+            with self.subTest(seed=seed), mock.patch.object(_ledger_view, "random", random.Random(seed)), short_of_time(seed):
                 world = World(seed, has_strays=True)
                 world.run()
-                lines = json.loads(world.programs[0].keeper.ledger.state.text.data)["lines"]
+                lines = json.loads(world.programs[0].view.ledger.state.text.data)["lines"]
                 if STRAY in [line[1] for line in lines]:
                     self.assertIn("do not explain the state", " ".join(world.findings))
                     stored += 1
         self.assertGreater(stored, 0)
 
-    @mock.patch.multiple(_keeper, LATE_BYTES=0, PROOF_SECONDS=0)
+    @mock.patch.multiple(_ledger_view, LATE_BYTES=0, PROOF_SECONDS=0)
     def test_a_clock_or_a_file_that_changes_between_calls_is_no_stray_change(self):
         for seed in range(2 * SEEDS):
-            with self.subTest(seed=seed), mock.patch.object(_keeper, "random", random.Random(seed)), short_of_time(seed):
+            with self.subTest(seed=seed), mock.patch.object(_ledger_view, "random", random.Random(seed)), short_of_time(seed):
                 world = World(seed)
                 world.is_random = True
                 Journal.draw = lambda world=world: len(world.log) // 10
@@ -337,47 +337,47 @@ class TestSimulation(unittest.TestCase):
     def test_the_checkpoint_of_an_earlier_module_changes_a_result_only_with_a_finding(self):
         self.assertGreater(self.changes(has_strangers=True, may_differ=True), 0)
 
-    @mock.patch.object(_keeper, "LATE_BYTES", 0)
+    @mock.patch.object(_ledger_view, "LATE_BYTES", 0)
     def test_no_outcome_is_due_between_the_arrival_of_a_late_call_and_its_run(self):
         world = World(1)
         program = Program(world)
-        keeper = program.keeper
+        view = program.view
         world.now += 10
         program.propose()
         while program.entries:
             program.propose()
-        while keeper.ledger.number < len(world.log):
+        while view.ledger.number < len(world.log):
             program.receive()
-        world.append(keeper.sign(b'{"call":"add","args":[1,0]}')[1])
-        keeper.take(*world.log[-1], world.now)
-        self.assertEqual((len(keeper.ledger.open), keeper.to_settle(world.now)), (1, []))
+        world.append(view.register_call(b'{"call":"add","args":[1,0]}')[1])
+        view.take(*world.log[-1], world.now)
+        self.assertEqual((len(view.ledger.open), view.to_settle(world.now)), (1, []))
 
-    def test_no_checkpoint_ends_with_a_farewell(self):
+    def test_no_checkpoint_ends_with_an_end_marker(self):
         world = World(1)
         program = Program(world)
         world.now += 10
-        while program.keeper.ledger.open:
+        while program.view.ledger.open:
             program.propose()
             program.receive()
-        program.keeper.take({"number": len(world.log) + 1, "due": True}, FAREWELL + b'"gone"}', world.now)
+        program.view.take({"number": len(world.log) + 1, "due": True}, END_MARKER + b'"gone"}', world.now)
         program.settle(None)
         self.assertEqual(program.checkpoints._unsent.number, len(world.log))
 
     def test_a_late_call_in_a_backup_is_a_finding_also_for_its_own_program(self):
-        with mock.patch.object(_keeper, "LATE_BYTES", 0):
+        with mock.patch.object(_ledger_view, "LATE_BYTES", 0):
             world = World(1)
             program = world.programs[0]
             while not world.seen:
                 world.now += 0.01
-                world.rng.choice([program.call, program.commit, program.receive, program.propose, program.answer] if program.keeper.ledger.settled else
+                world.rng.choice([program.call, program.commit, program.receive, program.propose, program.answer] if program.view.ledger.settled else
                                  [program.receive, program.propose])()
-            program.keeper.take_checkpoint("restored", 0, State(Text.of(b""), 0), world.now)
+            program.view.take_checkpoint("restored", 0, State(Text.of(b""), 0), world.now)
             program.entries = []
             for _ in range(100):
                 world.now += 0.1
                 program.receive()
                 program.propose()
-        self.assertEqual((len(world.findings), program.keeper.ledger.open), (1, []))
+        self.assertEqual((len(world.findings), program.view.ledger.open), (1, []))
 
 
 if __name__ == "__main__":

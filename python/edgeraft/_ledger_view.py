@@ -17,7 +17,7 @@ from ._checkpoints import Checkpoint
 from ._commands import NeedsTime
 from ._disputes import Verdict
 from ._entries import (
-    FAREWELL,
+    END_MARKER,
     NO_TIME,
     PART,
     REQUEST,
@@ -25,32 +25,32 @@ from ._entries import (
     Settles,
     Step,
     inline,
-    parse_farewell,
+    parse_end_marker,
     with_fields,
 )
 from ._item import StateError
-from ._ledger import Batch, Ledger, State
+from ._ledger import Ledger, Settlement, State
 from ._machine import Lacking, Machine
 from ._meaning import SMALL_BYTES
 from ._notices import Notices
 from ._proposer import Proposal, Proposer
 from ._reads import Look
 from ._results import Result
-from ._review import Review
 from ._runner import Runner
+from ._settled_results import SettledResults
 from ._text import Text
 
 LATE_BYTES = 256 << 10  # above this size, a call that meets no other program returns before its outcome
 LATE_SECONDS = 1  # after which that outcome follows
 PROOF_SECONDS = 1  # a command has repeated only if it does the same so much later, when a clock of whole seconds has moved
-CALM_SECONDS = 2  # after a lost race, calls are committed before they run
+CONTENTION_SECONDS = 2  # after a lost race, calls are committed before they run
 DISPUTE = ("programs have had different outcomes of the same commands, and callers may have seen one that no longer counts. Until all "
            "programs have the module of release 0.6 or later, they need the same code, and commands that do the same each time")
 
 log = logging.getLogger("edgeraft")
 
 
-class Keeper:
+class LedgerView:
     def __init__(self, machine: Machine, accepted: int, *, has_hook: bool) -> None:
         self._machine = machine
         self._accepted = accepted
@@ -68,9 +68,9 @@ class Keeper:
         self.early = ""  # the sender of a call that has run, and is not in the stream yet
         self.ahead_at = 0.0  # when the object last ran steps before they counted
         self._timed: set[str] = set()  # the commands that use time_ms
-        self._calm_at = 0.0  # from when calls may run early again
+        self._may_run_early_at = 0.0  # from when calls may run early again
         self._burst_at = 0.0  # when the first of the calls has run that have returned before their outcome
-        self._moved_at = 0.0
+        self._progress_at = 0.0
         self._delay = random.uniform(0, _turns.HELP_SECONDS)
         self._may_replace = True
         self.lineage = ""
@@ -92,14 +92,14 @@ class Keeper:
         self.is_requested = False  # the newest line asks for a checkpoint
         self._may_have_additions = True
         self._guessed = 0
-        self._has_news = False  # a line that `settle` has not seen, such as a late call that is still to run
+        self._has_new_line = False  # a line that `settle` has not seen, such as a late call that is still to run
         self._due: list[int] = []  # the numbers at which checkpoints have fallen due
 
     def is_beyond(self, lineage: str, number: int) -> bool:
         """Returns whether a checkpoint covers lines that this program has not read."""
         return lineage != self.lineage or number > self.ledger.number
 
-    def take_checkpoint(self, lineage: str, number: int, state: State, now: float) -> tuple[Verdict, Review | None]:
+    def take_checkpoint(self, lineage: str, number: int, state: State, now: float) -> tuple[Verdict, SettledResults | None]:
         """Takes a stored checkpoint, after all lines that were committed before it was stored. Returns the steps that it
         settles, if any. Call `settle` then."""
         ledger = self.ledger
@@ -115,34 +115,34 @@ class Keeper:
         shown = self._shown() if verdict is not Verdict.AGREES else None
         if shown and _disputes.contradicts(self._machine, ledger, shown, (number, state)):
             self.notices.report(DISPUTE)
-        review = self._follow(ledger.cover(number, state.text), now) if verdict is Verdict.COVER else None
+        settled_results = self._follow(ledger.cover(number, state.text), now) if verdict is Verdict.COVER else None
         if verdict is Verdict.RELOAD:
             self._restore(lineage, number, state)
         elif verdict is Verdict.REPLACE:
             self._due.append(number + 1)
         else:
             ledger.note_checkpoint(number)
-        return verdict, review
+        return verdict, settled_results
 
     def take(self, event: dict[str, Any], data: bytes, now: float) -> None:
         """Takes a command or a version. Call `settle` then, until that returns None."""
         ledger = self.ledger
         was_idle = not ledger.open
         step = ledger.take(event["number"], event.get("time_ms", 0), event.get("version", 0), data)
-        self._has_news = True
+        self._has_new_line = True
         self.is_requested = data == REQUEST
-        ended = parse_farewell(data)
+        ended = parse_end_marker(data)
         if event.get("due") or self.is_requested:
             self._due.append(ledger.number - 1 if ended else ledger.number)  # a call that needs the farewell may be on its way
         if was_idle or data.startswith(PART):
-            self.note_life(now)
+            self.note_progress(now)
         if step:
             step.is_replay = self.is_replay
             step.arrived = now
         if step and self.early == step.sender:
             self.early = ""
         elif step and self.early:
-            self._calm_at = now + CALM_SECONDS
+            self._may_run_early_at = now + CONTENTION_SECONDS
         if step and not (step.name or step.switches_to or step.settles):
             log.warning("command %d is no call of a method, and changes nothing", step.number)
         if data.startswith(SEAL) or (step and _seals.is_from_earlier_module(step)):
@@ -150,15 +150,15 @@ class Keeper:
         if ended:
             self.proposer.ended.append(ended)
 
-    def note_life(self, now: float) -> None:
+    def note_progress(self, now: float) -> None:
         """Gives the sender of the oldest open step its whole time again."""
-        self._moved_at = now
+        self._progress_at = now
 
-    def settle(self, now: float) -> Review | None:
+    def settle(self, now: float) -> SettledResults | None:
         """Applies the next outcome that counts, and answers its callers."""
-        self._has_news = False
-        if batch := self.ledger.settle():
-            return self._follow(batch, now)
+        self._has_new_line = False
+        if settlement := self.ledger.settle():
+            return self._follow(settlement, now)
         if self.ledger.version > self._machine.newest and not any(step.program == self._program for step in self.ledger.open):
             self._machine.need(self.ledger.version)  # a program that must stop settles its own steps first
         self._run_late(now)
@@ -171,10 +171,10 @@ class Keeper:
         if not reached:
             return None
         self._due = [number for number in self._due if number > ledger.settled]
-        self.runner.sample.undo_stray_change(thorough=True)
+        self.runner.baseline.undo_stray_change(thorough=True)
         return Checkpoint(self.lineage, max(ledger.last_step, *reached), ledger.state.text)
 
-    def sign(self, entry: bytes) -> tuple[str, bytes]:
+    def register_call(self, entry: bytes) -> tuple[str, bytes]:
         """Makes an entry a step of this program, whose caller waits until `hang_up`. Returns its sender too."""
         sender = f"{self._program}.{next(self._senders):x}"
         self._answers[sender] = None
@@ -187,15 +187,15 @@ class Keeper:
         ledger = self.ledger
         runner = self.runner
         step = Step(0, NO_TIME, ledger.version, entry)
-        is_alone = len(self._answers) == 1 and not ledger.open and now >= self._calm_at
+        is_alone = len(self._answers) == 1 and not ledger.open and now >= self._may_run_early_at
         is_current = not self.is_replay and ledger.version == self._machine.newest
         if not (is_alone and is_current) or step.settles is not Settles.SENDER or step.name in self._timed:
             return entry
-        runner.sample.undo_stray_change(thorough=True)
+        runner.baseline.undo_stray_change(thorough=True)
         runner.align(ledger.state)
         data = ledger.state.text.data
         attributes = list(self._machine.state(self._machine.target))
-        claim = _seals.claim_field(self._machine, ledger.number, data, attributes) if len(data) <= SMALL_BYTES and runner.sample.data == data else {}
+        claim = _seals.claim_field(self._machine, ledger.number, data, attributes) if len(data) <= SMALL_BYTES and runner.baseline.data == data else {}
         self.early = step.sender
         self.ahead_at = now
         try:
@@ -220,10 +220,10 @@ class Keeper:
             problem = self.proposer.unstorable
         if result is None:
             return None
-        stray = runner.sample.take_stray()
+        stray = runner.baseline.take_stray()
         return result, problem or (StateError("state_changed", stray) if stray else None)
 
-    def hang_up(self, sender: str, *, is_answered: bool) -> None:
+    def stop_waiting(self, sender: str, *, is_answered: bool) -> None:
         """Takes note that a caller waits no longer. If its step arrives all the same, this program settles it."""
         del self._answers[sender]
         self._has_given_up = self._has_given_up or not is_answered
@@ -234,7 +234,7 @@ class Keeper:
     def to_settle(self, now: float) -> list[Step]:
         """Returns the steps for which this program is to offer outcomes now."""
         steps = self.ledger.open
-        if not steps or self._has_news or not self.ledger.is_at_rest():
+        if not steps or self._has_new_line or not self.ledger.has_judged_all():
             return []
         has_run_all = len(self.runner.ahead) == len(steps)
         if self.proposer.unstorable:
@@ -242,7 +242,7 @@ class Keeper:
         if self.runner.shown is not None and has_run_all and now < self._burst_at + LATE_SECONDS and not self.is_ending:
             return []
         is_needed = self._has_hook or self.readers > 0
-        turn = _turns.Turn(self._program, now, self._moved_at, self.ledger.state.text.size, is_needed, self._guessed, self._delay)
+        turn = _turns.Turn(self._program, now, self._progress_at, self.ledger.state.text.size, is_needed, self._guessed, self._delay)
         return _turns.to_settle(steps, turn)
 
     def propose(self, chosen: list[Step], now: float, *, has_asked: bool) -> Proposal | None:
@@ -257,13 +257,13 @@ class Keeper:
         """Returns whether a call of this program may have returned, and is still open."""
         return any(map(self._is_late, self.ledger.open[:1]))
 
-    def farewell(self) -> bytes | None:
+    def end_marker(self) -> bytes | None:
         """Returns the entry that follows the last outcome of a program whose late calls may stay open."""
         has_unanswered = self._answers or self._has_given_up
         is_due = has_unanswered and self.ledger.state.text.size > LATE_BYTES and not self.proposer.unstorable
-        return b'%s"%s"}' % (FAREWELL, self._program.encode()) if is_due else None
+        return b'%s"%s"}' % (END_MARKER, self._program.encode()) if is_due else None
 
-    def has(self, number: int) -> bool:
+    def shows(self, number: int) -> bool:
         """Returns whether `look` shows all steps up to a number."""
         ledger = self.ledger
         if self.runner.shown is None:
@@ -276,10 +276,10 @@ class Keeper:
         runner = self.runner
         steps = list(itertools.takewhile(lambda step: step.settles is not Settles.SENDER, self.ledger.open[len(runner.ahead):]))
         if steps and runner.shown is None:
-            runner.sample.undo_stray_change(thorough=True)
+            runner.baseline.undo_stray_change(thorough=True)
             self.load()
             runner.run_all(steps)
-            runner.sample.try_encode()  # or a stray change would get into their outcome
+            runner.baseline.try_encode()  # or a stray change would get into their outcome
 
     def look(self, name: str, look: Look, *, stale: bool) -> Any:
         """Reads the settled state. A stale read also shows the steps that have run ahead."""
@@ -303,20 +303,20 @@ class Keeper:
             return False
         self._may_have_additions = False
         self.load()
-        mine = self.runner.sample.data
+        mine = self.runner.baseline.data
         settled = self.ledger.state.text.data
         return mine is not None and mine != settled and json.loads(mine) != json.loads(settled)
 
-    def _follow(self, batch: Batch, now: float) -> Review:
-        self._machine.need(batch.after.version)
+    def _follow(self, settlement: Settlement, now: float) -> SettledResults:
+        self._machine.need(settlement.after.version)
         self.proposer.unstorable = None
-        self.note_life(now)
-        review = Review(self._machine, batch, self.runner.follow(batch, runs=not self.is_replay))
-        for place, step in enumerate(batch.steps):
+        self.note_progress(now)
+        settled_results = SettledResults(self._machine, settlement, self.runner.follow(settlement, runs=not self.is_replay))
+        for place, step in enumerate(settlement.steps):
             if step.sender in self._answers and self._answers[step.sender] is None:
-                result = review.result(place)
+                result = settled_results.result(place)
                 self._answers[step.sender] = result.copy() if self._has_hook else result
-        return review
+        return settled_results
 
     def _is_late(self, step: Step) -> bool:
         return step.program == self._program and step.settles is Settles.SENDER_LATER
@@ -346,11 +346,11 @@ class Keeper:
         if claim.number > ledger.settled:
             self.proposer.note_claim(claim)
         elif is_present and not self.is_replay and _seals.agrees(self._machine, claim, text.data, b"") is False:
-            self.notices.doubt("dispute", DISPUTE)
+            self.notices.report_once("dispute", DISPUTE)
 
     def _shown(self) -> tuple[int, State] | None:
         """Returns the newest state that callers may have seen, with its number, unless the last checkpoint has it."""
         ledger = self.ledger
-        if self.runner.shown is not None and (data := self.runner.sample.try_encode()):
+        if self.runner.shown is not None and (data := self.runner.baseline.try_encode()):
             return next(reversed(self.runner.ahead)).number, State(Text.of(data), ledger.state.version)
         return (ledger.settled, ledger.state) if ledger.last_step > ledger.checkpoint else None

@@ -11,13 +11,13 @@ from ._lease import clock
 from ._machine import Machine
 from ._meaning import SMALL_BYTES, Outline
 
-SAMPLE_SHARE = 50  # a large state gets one part in so many of the time for checks
+CHECK_SHARE = 50  # a large state gets one part in so many of the time for checks
 SAVED_SECONDS = 10  # of which the share may be spent at once, so that a short burst is checked whole
 
 log = logging.getLogger("edgeraft")
 
 
-class Sample:
+class Baseline:
     """A small state is checked whole each time. A large one is as time allows, and otherwise by its outline."""
 
     def __init__(self, machine: Machine) -> None:
@@ -85,7 +85,7 @@ class Sample:
             yield
         finally:
             now = clock()
-            self._next_at = min(max(self._next_at, now - SAVED_SECONDS), now) + SAMPLE_SHARE * (time.thread_time() - began)
+            self._next_at = min(max(self._next_at, now - SAVED_SECONDS), now) + CHECK_SHARE * (time.thread_time() - began)
 
     def _note_stray(self, attributes: list[str]) -> None:
         if changed := [name for name in attributes if not self._machine.is_cache(name)]:

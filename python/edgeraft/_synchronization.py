@@ -9,7 +9,7 @@ from . import _interrupts
 from ._item import Error
 
 
-class Signal:
+class Condition:
     def __init__(self, io: Any) -> None:
         self._io = io
         self.guard = io.Lock()

@@ -6,37 +6,37 @@ from functools import cached_property
 
 from ._entries import Step
 from ._item import Error
-from ._ledger import Batch, State
+from ._ledger import Settlement, State
 from ._machine import Lacking, Machine
-from ._meaning import differing, meaning
+from ._meaning import comparable_form, differing
 from ._results import Result, recall, record
 
 
-class Review:
+class SettledResults:
     """The log has each short result. Any other comes from a run of this program, and only if that has led to the same state."""
 
-    def __init__(self, machine: Machine, batch: Batch, own: list[Result] | None) -> None:
+    def __init__(self, machine: Machine, settlement: Settlement, own: list[Result] | None) -> None:
         self._machine = machine
-        self._batch = batch
-        self.steps = batch.steps
+        self._settlement = settlement
+        self.steps = settlement.steps
         self._own = own
 
     def result(self, place: int) -> Result:
         """Prefers the objects of an own run, because an exception has its traceback there."""
-        recorded = self._batch.results[place]
+        recorded = self._settlement.results[place]
         result = self._agreeing(self._own, place) or recall(self._machine.codec, recorded) or self._agreeing(self._confirmed, place)
         number = self.steps[place].number
         return result or Result(None, Error("result_lost", f"command {number} took effect, but its result is not stored, and this program gets another one"))
 
     def _agreeing(self, results: list[Result] | None, place: int) -> Result | None:
-        recorded = self._batch.results[place]
+        recorded = self._settlement.results[place]
         if results is None or (recorded and recorded != record(self._machine.codec, results[place])):
             return None
         return results[place]
 
     @cached_property
     def _confirmed(self) -> list[Result] | None:
-        return self._own or rerun(self._machine, self._batch.before, self.steps, self._batch.after)
+        return self._own or rerun(self._machine, self._settlement.before, self.steps, self._settlement.after)
 
 
 def rerun(machine: Machine, before: State, steps: list[Step], after: State) -> list[Result] | None:
@@ -44,7 +44,7 @@ def rerun(machine: Machine, before: State, steps: list[Step], after: State) -> l
     with contextlib.suppress(Error, Lacking):
         twin = machine.copy(before)
         results = [machine.run(twin, step) for step in steps]
-        mine, theirs = (meaning(machine.codec, machine.state(each)) for each in (twin, machine.copy(after)))
+        mine, theirs = (comparable_form(machine.codec, machine.state(each)) for each in (twin, machine.copy(after)))
         if all(map(machine.is_cache, differing(mine, theirs))):
             return results
     return None

@@ -22,20 +22,20 @@ class Write(NamedTuple):
     stores_argument: bool
 
 
-class Hazards(NamedTuple):
+class Footprint(NamedTuple):
     writes: frozenset[str]  # attributes
     fills: frozenset[tuple[str, str]]  # those that it does not just empty or reset, each with the function that does so
     uses: frozenset[str] | None  # the attributes of anything, except where it empties them; None if its code is not all known
     is_setter: bool | None  # it always returns the same, or only stores its arguments; None without source
 
 
-def hazards_of(home: type, member: object, version: int, sources: dict[str, Source]) -> Hazards:
+def footprint_of(object_class: type, member: object, version: int, sources: dict[str, Source]) -> Footprint:
     """Looks at a member of a class, and at the program's code that it uses."""
-    walk = Walk(home, version if isinstance(member, Command) else 0, sources)  # a read cannot run a command
+    walk = Walk(object_class, version if isinstance(member, Command) else 0, sources)  # a read cannot run a command
     walk.code(member)
     writes = [write for function in walk.functions if function.name not in CONSTRUCTORS for write in _writes(function)]
     nodes = [node for function in walk.functions for node in ast.walk(function)]
-    return Hazards(
+    return Footprint(
         writes=frozenset(write.attribute for write in writes),
         fills=frozenset((write.attribute, write.function) for write in writes if write.fills),
         uses=_uses(nodes) if walk.has_source and not any(_called(node) in ("getattr", "setattr", "vars") for node in nodes) else None,
