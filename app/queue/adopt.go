@@ -10,35 +10,41 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// Adopt replaces the jobs by those in a backup. Its locks and pauses are of another time, so its jobs wait again.
-// But a job that runs now stays with its worker.
+// Adopt replaces all jobs by the jobs of a backup that was made at the cluster time taken. A job that is running or
+// paused in the backup waits again, because the locks and pauses of that time mean nothing now. A job that is running
+// now and is also in the backup stays with its worker, so that no second worker gets it.
 func (a *App) Adopt(data []byte, taken raft.Time, e raft.Entry) error {
 	a.mu.Lock()
-	defer a.publish()
+	defer a.notifyAndUnlock()
+	// Inner.Adopt replaces the private keys too, so everything that must outlast the restore is read first.
 	running := a.jobs.inState(Running)
 	lastID := a.jobs.lastID()
-	wasTracked := a.isTracked()
-	spans := a.jobs.removedSpans()
+	hadWorkerRules := a.hasWorkerRules()
+	ranges := a.jobs.removedRanges()
 	before := a.jobs.fingerprints()
 	if err := a.Inner.Adopt(data, taken, e); err != nil {
 		return err
 	}
-	a.jobs = readTable(a.jobs.keys)
-	if wasTracked {
-		a.jobs.setTracked(e.Time)
-		a.jobs.noteRemoved(spans, before)
+	a.jobs = readJobTable(a.jobs.keys)
+	// The level of the cluster does not go back, even if the backup is older than lock.LevelWorkers.
+	if hadWorkerRules {
+		a.jobs.setWorkerRulesSince(e.Time)
+		a.jobs.noteRemoved(ranges, before)
 		a.moveTimes(taken, e.Time)
 	}
+	// IDs must not be used twice, or a late report could hit a new job.
 	if lastID > a.jobs.lastID() {
 		a.jobs.setLastID(lastID)
 	}
 	for _, j := range slices.Concat(a.jobs.inState(Running), a.jobs.inState(Paused)) {
+		// Without its receipt, the job ignores late reports on the attempt in the backup.
 		j.Receipt = 0
 		a.jobs.store(j.waiting())
 	}
 	for _, now := range running {
 		j, there := a.jobs.job(now.Queue, now.ID)
-		if there && bytes.Equal(j.Value, now.Value) { // another cluster has other jobs under the same IDs
+		// The backup of another cluster can have a different job under the same ID, so the values are compared.
+		if there && bytes.Equal(j.Value, now.Value) {
 			j.Progress = now.Progress
 			a.jobs.store(j)
 		}
@@ -46,28 +52,29 @@ func (a *App) Adopt(data []byte, taken raft.Time, e raft.Entry) error {
 	return nil
 }
 
-// moveTimes gives each job the age that it had in the backup. A Deadline is on a clock that has gone on.
+// moveTimes gives each job the age that it had in the backup, and a scheduled job the delay that it had left. Deadlines
+// stay as they are, because their clocks have kept running.
 func (a *App) moveTimes(taken, now raft.Time) {
 	for key := range a.jobs.fingerprints() {
 		j, _ := a.jobs.job(key.queue, key.id)
-		j.Since = minus(j.Since+now, taken)
+		j.Since = subOrZero(j.Since+now, taken)
 		j.Due = 0
 		if j.State == Scheduled {
 			j.Due = j.Since + 1
 		}
 		a.jobs.keys.Set(jobKey(j.Queue, j.ID), j.encode())
 	}
-	a.jobs = readTable(a.jobs.keys)
+	a.jobs = readJobTable(a.jobs.keys)
 }
 
-// fingerprint tells a job from that of another cluster with the same ID.
+// fingerprint identifies a job across clusters. The ID alone does not, because each cluster counts its own IDs.
 type fingerprint struct {
 	queue string
 	id    uint64
 	value uint32
 }
 
-func (t *table) fingerprints() map[fingerprint]bool {
+func (t *jobTable) fingerprints() map[fingerprint]bool {
 	all := map[fingerprint]bool{}
 	for name := range t.queues {
 		for j := range t.from(name, 0) {
@@ -77,48 +84,51 @@ func (t *table) fingerprints() map[fingerprint]bool {
 	return all
 }
 
-// span has the least and the greatest ID of the jobs that a restore has removed.
-type span struct{ First, Last uint64 }
+// idRange has the least and the greatest ID of the jobs that a restore has removed. The zero value is empty.
+type idRange struct{ First, Last uint64 }
 
-// maxSpans is the number beyond which the two oldest spans become one.
-const maxSpans = 8
+// maxRemovedRanges limits the stored ranges. Beyond the limit the two oldest ranges are merged, which can only widen
+// the answer of MayBeRemoved.
+const maxRemovedRanges = 8
 
-func (s span) with(o span) span {
-	return span{min(cmp.Or(s.First, o.First), o.First), max(s.Last, o.Last)}
+func (s idRange) with(o idRange) idRange {
+	return idRange{min(cmp.Or(s.First, o.First), o.First), max(s.Last, o.Last)}
 }
 
-func (t *table) removedSpans() []span {
+func (t *jobTable) removedRanges() []idRange {
 	stored := t.keys.Get(removedKey)
-	spans := make([]span, len(stored)/binary.Size(span{}))
-	_, _ = binary.Decode(stored, binary.BigEndian, spans) // the length fits
-	return spans
+	ranges := make([]idRange, len(stored)/binary.Size(idRange{}))
+	// Decode cannot fail, because the slice was sized from the bytes.
+	_, _ = binary.Decode(stored, binary.BigEndian, ranges)
+	return ranges
 }
 
-// noteRemoved stores the spans of earlier restores, and that of the jobs which are no longer there.
-func (t *table) noteRemoved(spans []span, before map[fingerprint]bool) {
-	var removed span
+// noteRemoved stores the ranges of earlier restores, and adds a range for the jobs that this restore has removed.
+func (t *jobTable) noteRemoved(ranges []idRange, before map[fingerprint]bool) {
+	var removed idRange
 	present := t.fingerprints()
 	for j := range before {
 		if !present[j] {
-			removed = removed.with(span{j.id, j.id})
+			removed = removed.with(idRange{j.id, j.id})
 		}
 	}
-	if removed != (span{}) {
-		spans = append(spans, removed)
+	if removed != (idRange{}) {
+		ranges = append(ranges, removed)
 	}
-	if len(spans) > maxSpans {
-		spans[1] = spans[1].with(spans[0])
-		spans = spans[1:]
+	if len(ranges) > maxRemovedRanges {
+		ranges[1] = ranges[1].with(ranges[0])
+		ranges = ranges[1:]
 	}
-	t.keys.Set(removedKey, appendFixed(nil, spans))
+	t.keys.Set(removedKey, appendFixed(nil, ranges))
 }
 
-// MayBeRemoved reports whether a restore may have removed the job that a Put has stored under an ID.
+// MayBeRemoved reports whether a restore may have removed the job that a Put has stored under an ID. A repetition of
+// that Put must then be refused, because its stored answer would promise a job that no longer exists.
 func (a *App) MayBeRemoved(put Command, id uint64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if j, there := a.jobs.job(put.Queue, id); there && bytes.Equal(j.Value, put.Value) {
 		return false
 	}
-	return slices.ContainsFunc(a.jobs.removedSpans(), func(s span) bool { return s.First <= id && id <= s.Last })
+	return slices.ContainsFunc(a.jobs.removedRanges(), func(s idRange) bool { return s.First <= id && id <= s.Last })
 }

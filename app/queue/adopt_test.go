@@ -3,14 +3,14 @@ package queue
 import "testing"
 
 func TestRestoreKnowsWhichJobsItHasRemoved(t *testing.T) {
-	d := trackedDevice(t)
+	d := deviceWithWorkerRules(t)
 	h := d.session()
 	ids := map[string]uint64{"done": d.put("done").ID}
 	d.end(Done, d.take(h))
 	ids["kept"] = d.put("kept").ID
 	backup := d.locks.Snapshot()
 	ids["removed"] = d.put("removed").ID
-	for range 2 * maxSpans {
+	for range 2 * maxRemovedRanges {
 		d.must(d.adopt(backup))
 		ids["later"] = d.put("later").ID
 	}
@@ -22,13 +22,14 @@ func TestRestoreKnowsWhichJobsItHasRemoved(t *testing.T) {
 }
 
 func TestRestoredJobKeepsTheRestOfItsWait(t *testing.T) {
-	source := trackedDevice(t)
+	source := deviceWithWorkerRules(t)
 	source.now = 1_000_000
 	source.putWith("a", Command{After: 5000})
 	source.take(source.session())
-	d := trackedDevice(t)
+	d := deviceWithWorkerRules(t)
 	d.must(d.locks.Adopt(source.locks.Snapshot(), source.now+2000, d.entry(nil)))
 	_, next := d.queues.Overdue(d.now)
+	// The backup was made 2 s into the delay of 5 s. One millisecond is added, because cluster time is rounded down.
 	d.equal(next, d.now+3001)
 	d.equal(d.restarted().queues.Summaries()[0].Workers, 0)
 }

@@ -8,26 +8,31 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// App is a state machine with queues and an inner App, which gets all other commands. Apply, Restore and Adopt
-// are for one goroutine. Any goroutine may call the methods that read queues.
+// App is a state machine with queues. It passes all other commands to an inner state machine. One goroutine calls
+// Apply, Restore and Adopt. Any goroutine may call the methods that read queues.
 type App struct {
 	lock.Inner
 	locks *lock.State
-	ended []raft.Index // the tokens of the locks that the next entry frees
-	time  raft.Time    // of the last entry
-	added int          // the jobs that the last entry has put
+	// ended has the tokens of the locks that have ended, until Apply takes their jobs back.
+	ended []raft.Index
+	// time is the cluster time of the last entry.
+	time raft.Time
+	// added is the number of jobs that the last entry has put.
+	added int
 
+	// mu guards the fields below it, and the maps of a Witness.
 	mu      sync.Mutex
-	jobs    table
-	crews   crews
-	idle    line
-	changed chan struct{} // closed with the next change; nil while nobody waits
+	jobs    jobTable
+	workers workerTable
+	idle    idleWorkers
+	// changed is closed at the next change of a queue. It is nil while no reader waits.
+	changed chan struct{}
 }
 
-// WithLocks stacks queues on inner, and locks on the queues. Entries go to the locks. keys is the store within
-// inner. The end of a lock returns its jobs, and removes its ephemeral keys.
+// WithLocks stacks queues on inner, and locks on the queues. The caller applies entries to the returned lock.App. keys
+// must be the store within inner. The end of a lock returns its jobs, and removes its ephemeral keys.
 func WithLocks(inner lock.Inner, keys *kv.Store) (*lock.App, *App) {
-	a := &App{Inner: inner, jobs: readTable(keys.Private()), crews: readCrews(keys.Private())}
+	a := &App{Inner: inner, jobs: readJobTable(keys.Private()), workers: readWorkerTable(keys.Private())}
 	locks := lock.New(a)
 	a.locks = &locks.State
 	keys.UseLocks(locks)
@@ -42,27 +47,30 @@ func (a *App) Apply(e raft.Entry) []byte {
 	a.added = 0
 	if e.Kind != raft.EntryCommand || !isCommand(e.Data) {
 		a.reclaimEnded(e.Time)
-		defer a.noteLevel(e.Time)
+		defer a.enableWorkerRules(e.Time)
 		return a.Inner.Apply(e)
 	}
 	empty := e
 	empty.Kind = raft.EntryNoOp
 	empty.Data = nil
-	a.Inner.Apply(empty) // first, because keys that expire make room
+	// The inner state machine sees the entry first, because keys that expire at this entry make room for jobs.
+	a.Inner.Apply(empty)
 	a.mu.Lock()
-	defer a.publish()
+	defer a.notifyAndUnlock()
 	return a.apply(e).encode()
 }
 
 // jobWeight is the least that a job counts towards the next snapshot, in bytes.
 const jobWeight = 64
 
-// LeastWeight is for server.Config. A short job in a batch takes few bytes of the log, but its put, take and done take
-// as long to replay as those of a large one. LeastWeight runs on the goroutine of Apply.
+// LeastWeight returns the least number of bytes that the last entry counts towards the next snapshot. A short job in a
+// batch takes few bytes of the log, but takes as long to replay as a large job. Without this weight, the log of a busy
+// queue would take too long to replay. server.Config calls LeastWeight on the goroutine of Apply.
 func (a *App) LeastWeight() int { return a.added * jobWeight }
 
-// Due includes the time of the next scheduled job, so that the leader stores the cluster time on the way there. A time
-// that an entry has reached needs no further entry. Due runs on the goroutine of Apply.
+// Due returns the next cluster time at which the state changes by itself, or 0. That includes the time of the next
+// scheduled job, so that an idle leader stores the cluster time on the way there. A time that an entry has already
+// reached needs no further entry. Due runs on the goroutine of Apply.
 func (a *App) Due() raft.Time {
 	due := a.Inner.Due()
 	for _, x := range a.jobs.queues {
@@ -78,25 +86,27 @@ func (a *App) reclaimEnded(now raft.Time) {
 		return
 	}
 	a.mu.Lock()
-	defer a.publish()
+	defer a.notifyAndUnlock()
 	for _, token := range a.ended {
 		a.reclaim(token, now)
 	}
 	a.ended = nil
 }
 
-// noteLevel brings the rules of lock.LevelWorkers into force, with the entry that raises the level.
-func (a *App) noteLevel(now raft.Time) {
-	if a.isTracked() || a.locks.Level() < lock.LevelWorkers {
+// enableWorkerRules brings the rules of lock.LevelWorkers into force at the entry that raises the level.
+func (a *App) enableWorkerRules(now raft.Time) {
+	if a.hasWorkerRules() || a.locks.Level() < lock.LevelWorkers {
 		return
 	}
 	a.mu.Lock()
-	defer a.publish()
-	a.jobs.setTracked(now)
+	defer a.notifyAndUnlock()
+	a.jobs.setWorkerRulesSince(now)
 }
 
-// isTracked reports whether the rules of lock.LevelWorkers are in force. Other goroutines than that of Apply hold mu.
-func (a *App) isTracked() bool { return a.jobs.tracked != 0 }
+// hasWorkerRules reports whether the rules of lock.LevelWorkers are in force. Entries from before that level must be
+// replayed by the earlier rules, or devices would reach different states. A caller holds mu, unless it is the goroutine
+// of Apply.
+func (a *App) hasWorkerRules() bool { return a.jobs.workerRulesSince != 0 }
 
 // nextChange returns a channel that the next change closes. The caller holds mu.
 func (a *App) nextChange() <-chan struct{} {
@@ -106,8 +116,8 @@ func (a *App) nextChange() <-chan struct{} {
 	return a.changed
 }
 
-// publish wakes the readers, and unlocks mu.
-func (a *App) publish() {
+// notifyAndUnlock wakes the readers that wait for a change, and unlocks mu.
+func (a *App) notifyAndUnlock() {
 	if a.changed != nil {
 		close(a.changed)
 		a.changed = nil
@@ -118,12 +128,12 @@ func (a *App) publish() {
 // Restore replaces the whole state by the state in a Snapshot. After an error the state is unchanged.
 func (a *App) Restore(data []byte) error {
 	a.mu.Lock()
-	defer a.publish()
+	defer a.notifyAndUnlock()
 	if err := a.Inner.Restore(data); err != nil {
 		return err
 	}
-	a.jobs = readTable(a.jobs.keys)
-	a.crews = readCrews(a.jobs.keys)
+	a.jobs = readJobTable(a.jobs.keys)
+	a.workers = readWorkerTable(a.jobs.keys)
 	a.idle = nil
 	return nil
 }

@@ -39,6 +39,7 @@ func TestFailingJobPausesAndIsSetAside(t *testing.T) {
 	d.end(Done, d.take(worker))
 	d.now += firstPause - 1
 	d.take(worker)
+	// The job was given back once and has failed once. The repeated Fail has changed nothing.
 	d.has("bad paused 2")
 	d.now++
 	d.take(worker)
@@ -57,6 +58,7 @@ func TestJobThatAlwaysInterruptsItsWorkerIsSetAside(t *testing.T) {
 		d.end(Return, d.take(d.session()))
 		d.now += firstPause
 	}
+	// Ten returns are free, and the next two use up the job's two attempts.
 	d.has("reboot failed 12")
 }
 
@@ -106,7 +108,7 @@ func TestFullQueueLeavesRoomAndDrainsInAFullState(t *testing.T) {
 
 func TestDropInBatchesSparesLaterJobs(t *testing.T) {
 	d := newDevice(t)
-	for range maxBatch + 1 {
+	for range maxJobsPerEntry + 1 {
 		d.put("old")
 	}
 	first := d.do(Command{Kind: Drop, State: Waiting})
@@ -154,6 +156,7 @@ func TestIdleWorkersTakeTurns(t *testing.T) {
 	}
 	d.put("a")
 	d.end(Done, d.take(workers[0]))
+	// The first worker has had its turn, and is now last.
 	d.equal(ahead(), []int{2, 0, 1})
 	d.put("b")
 	d.end(Done, d.take(workers[2])) // nobody waits for the second one again

@@ -33,30 +33,33 @@ func (a *App) apply(e raft.Entry) Result {
 	return a.retryOrDrop(c, e)
 }
 
-// fits reports whether a queue may grow by cost, given the room in the state.
+// fits reports whether a queue may grow by cost bytes, given the free room in the state. The room that remains must be
+// at least the size of the queue, so that one queue takes half of the room at most.
 func fits(queueBytes, cost, room int) bool { return room-cost >= max(queueBytes+cost, ReservedBytes) }
 
-// newJob returns the first job of a Put that is applied at a cluster time.
+// newJob returns the first job of a Put that is applied at the cluster time now. The job has no ID yet.
 func (c Command) newJob(now raft.Time) Job {
 	j := Job{Queue: c.Queue, Value: c.Value}.waiting()
 	j.MaxFailures = uint16(c.Attempts)
-	j.Terms = Terms{Since: now + minus(c.After, c.Waited), Within: c.Within, Ordered: c.Ordered, stored: true}
+	j.Terms = Terms{Since: now + subOrZero(c.After, c.Waited), Within: c.Within, Ordered: c.Ordered, hasTerms: true}
 	if c.Within != 0 && c.Stamp != nil {
-		j.Deadline = c.Stamp.Add(minus(c.After+c.Within, c.Lag))
+		j.Deadline = c.Stamp.Add(subOrZero(c.After+c.Within, c.Lag))
 	}
 	if j.Since > now {
 		j.State = Scheduled
-		j.Due = j.Since + 1 // cluster times are rounded down
+		// Cluster times are rounded down, so the job could begin early without the further millisecond.
+		j.Due = j.Since + 1
 	}
 	return j
 }
 
-// minus subtracts down to 0.
-func minus(t, d raft.Time) raft.Time { return t - min(t, d) }
+// subOrZero returns t minus d, or 0 if d is greater.
+func subOrZero(t, d raft.Time) raft.Time { return t - min(t, d) }
 
+// put stores all jobs of a Put under consecutive IDs, or none.
 func (a *App) put(c Command, e raft.Entry) Result {
 	j := c.newJob(e.Time)
-	j.stored = a.isTracked()
+	j.hasTerms = a.hasWorkerRules()
 	x, exists := a.jobs.queues[c.Queue]
 	if !exists && a.room(c.Queue).Queues <= 0 {
 		return Result{Outcome: TooMany}
@@ -65,6 +68,7 @@ func (a *App) put(c Command, e raft.Entry) Result {
 	if !fits(x.bytes, j.costOf(values), a.jobs.keys.Room()) {
 		return Result{Outcome: Full}
 	}
+	// An ID is the index of the entry, unless a batch or a restore has already used IDs beyond that index.
 	first := max(a.jobs.lastID()+1, uint64(e.Index))
 	a.jobs.setLastID(first + uint64(len(c.More)))
 	for i, value := range values {
@@ -76,7 +80,8 @@ func (a *App) put(c Command, e raft.Entry) Result {
 	return Result{ID: first}
 }
 
-// putMany fails only if it stores no job. The result has the ID of the last put.
+// putMany stores the puts of a PutMany in order, up to the first one that is refused. It reports the refusal only if it
+// has stored nothing. The result has the ID of the last stored put.
 func (a *App) putMany(c Command, e raft.Entry) (all Result) {
 	for _, put := range c.Jobs {
 		one := a.put(put, e)
@@ -89,67 +94,77 @@ func (a *App) putMany(c Command, e raft.Entry) (all Result) {
 	return all
 }
 
+// take hands the next job or batch to a worker. The result has the ID 0 if the worker can get no job now.
 func (a *App) take(c Command, e raft.Entry) Result {
 	if !a.locks.Holds(c.Lock, c.Token) {
 		return Result{Outcome: LockLost}
 	}
+	// A worker that has missed the answer to its take asks again, and must get the same job.
 	if j, has := a.jobs.runningUnder(c.Queue, c.Token); has {
 		return Result{ID: j.ID}
 	}
 	w := worker{c.Queue, c.Token}
-	a.makeRoomFor(w)
-	a.track(w, func(r *record) { r.Heard = max(r.Heard, c.Heard) })
+	a.evictRecordFor(w)
+	a.updateWorker(w, func(r *workerRecord) { r.Heard = max(r.Heard, c.Heard) })
 	a.advance(c.Queue, e.Time)
-	if a.isTracked() && a.jobs.queues[c.Queue].due(e.Time) > 0 {
-		return Result{} // the next advance may bring an older job
+	if a.hasWorkerRules() && a.jobs.queues[c.Queue].due(e.Time) > 0 {
+		// More jobs have fallen due than one advance can change, and one of them may be older than all waiting jobs.
+		return Result{}
 	}
 	o := a.offer(w, e.Time)
-	if !a.isOpen(c.Queue, o) {
+	if !a.canBeTaken(c.Queue, o) {
 		a.idle.join(w)
 		return Result{}
 	}
 	device := a.locks.Lock(c.Lock).Owner
-	for _, j := range a.gather(w, o, int(c.Batch)) {
+	for _, j := range a.collectBatch(w, o, int(c.Batch)) {
 		a.jobs.store(j.taken(device, c.Token, e.Index))
 	}
-	a.track(w, func(r *record) { r.Active = e.Time })
+	a.updateWorker(w, func(r *workerRecord) { r.LastActive = e.Time })
 	a.idle.served(w)
 	return Result{ID: o.job.id}
 }
 
-// track changes the record of a worker, from lock.LevelWorkers on.
-func (a *App) track(w worker, change func(*record)) {
-	if a.isTracked() {
-		a.crews.update(w, change)
+// updateWorker changes or creates the record of a worker. Below lock.LevelWorkers there are no records.
+func (a *App) updateWorker(w worker, change func(*workerRecord)) {
+	if a.hasWorkerRules() {
+		a.workers.update(w, change)
 	}
 }
 
-func (a *App) makeRoomFor(w worker) {
-	if a.crews.size < maxWorkers || a.crews.has(w) {
+// evictRecordFor keeps the number of records bounded, although one lock can ask any number of queues for jobs. At the
+// limit, a lock that joins a queue loses its record in another queue, in which it has no job.
+func (a *App) evictRecordFor(w worker) {
+	if a.workers.size < maxWorkers || a.workers.has(w) {
 		return
 	}
-	for _, other := range a.crews.under(w.token) {
+	for _, other := range a.workers.ofLock(w.token) {
 		if _, busy := a.jobs.queues[other.queue].runningUnder(w.token); !busy {
-			a.crews.remove(other)
+			a.workers.remove(other)
 			return
 		}
 	}
 }
 
+// noteSigns stores the signs of life in an Alive. A sign that arrives late never takes a newer one back.
 func (a *App) noteSigns(c Command) {
 	for _, s := range c.Signs {
 		if _, busy := a.jobs.queues[c.Queue].runningUnder(s.Token); !busy {
-			continue // its lock may have ended
+			// The lock may have ended, and nothing would ever remove a record that is created now.
+			continue
 		}
-		a.track(worker{c.Queue, s.Token}, func(r *record) {
+		a.updateWorker(worker{c.Queue, s.Token}, func(r *workerRecord) {
 			r.Heard = max(r.Heard, s.Heard)
 			r.Begun = max(r.Begun, s.Begun)
 		})
 	}
 }
 
-// advance changes up to maxBatch jobs whose time has come. Cluster time never runs ahead, so it can tell that a job
-// is late. Whether a job is in time is for the agent of its worker to say (Expire).
+// advance changes the jobs whose deadline, pause or scheduled time has passed, up to maxJobsPerEntry of each kind.
+// Deadlines come first, so that a late job does not become a waiting one.
+//
+// Cluster time never runs ahead, so it can prove that a job is late. Only the agent of the job's worker can prove that
+// a job is in time, and proposes an Expire if it cannot.
 func (a *App) advance(queue string, now raft.Time) {
 	for _, j := range a.jobs.at(queue, a.jobs.queues[queue].expiring.due(now)...) {
 		a.expire(j, tooLate)
@@ -162,34 +177,40 @@ func (a *App) advance(queue string, now raft.Time) {
 	}
 }
 
+// retryOrDrop applies a Retry or a Drop to at most maxJobsPerEntry jobs. The result says where to go on.
 func (a *App) retryOrDrop(c Command, e raft.Entry) Result {
+	// The range ends at the job that is newest now, so that a series of commands does not reach later puts.
 	result := Result{Last: cmp.Or(c.Last, a.jobs.lastID())}
-	var batch []Job
+	var jobs []Job
 	for j := range a.jobs.from(c.Queue, c.ID) {
 		if j.ID > result.Last {
 			break
 		}
-		if len(batch) == maxBatch {
+		if len(jobs) == maxJobsPerEntry {
 			result.ID = j.ID
 			break
 		}
-		batch = append(batch, j)
+		jobs = append(jobs, j)
 	}
-	var robbed []worker // those who have lost a job
+	// interrupted has the workers that lose a running job.
+	var interrupted []worker
+	// Only a Retry that names a job lifts its deadline. A Retry of all jobs in a state leaves the late jobs as they
+	// are, because nobody has decided that those jobs are still wanted.
 	keepsDeadlines := c.State != 0 && a.locks.Level() >= lock.LevelBatches
-	for _, j := range batch {
+	for _, j := range jobs {
 		switch {
 		case c.State != 0 && j.State != c.State:
 		case c.Kind == Drop:
 			a.jobs.remove(j)
-			if j.State == Running && !slices.Contains(robbed, j.worker()) {
-				robbed = append(robbed, j.worker())
+			if j.State == Running && !slices.Contains(interrupted, j.worker()) {
+				interrupted = append(interrupted, j.worker())
 			}
 			result.Count++
 		case keepsDeadlines && j.isLate(e.Time):
 		case j.State == Failed || j.State == Paused:
 			if j.State == Failed && !keepsDeadlines {
-				j.Within = 0 // a person wants it to run now
+				// The person who retries the job wants it to run now, however late that is.
+				j.Within = 0
 			}
 			j.Failures = 0
 			j.Returns = 0
@@ -197,8 +218,8 @@ func (a *App) retryOrDrop(c Command, e raft.Entry) Result {
 			result.Count++
 		}
 	}
-	for _, w := range robbed {
-		a.handOutRest(w, e.Index)
+	for _, w := range interrupted {
+		a.restartBatch(w, e.Index)
 	}
 	return result
 }

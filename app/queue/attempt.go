@@ -6,7 +6,7 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// The reasons that no worker has reported.
+// These reasons are stored with a job when its worker has not reported one.
 const (
 	workerGone    = "the worker ended, or lost contact with the cluster"
 	oftenReturned = "its workers were interrupted again and again"
@@ -16,44 +16,47 @@ const (
 	maybeLate     = "it is too late, or no device knows how much time has passed since its put"
 )
 
-// endAttempt applies a report on an attempt. The caller of each method in this file holds mu.
+// endAttempt applies a Done, Fail, Return or Expire. The caller of each method in this file holds mu.
 func (a *App) endAttempt(c Command, e raft.Entry) Result {
 	now := e.Time
 	j, there := a.jobs.job(c.Queue, c.ID)
 	attemptRuns := j.State == Running && j.Receipt == c.Receipt
 	if c.finishesBatch() && !attemptRuns {
-		return a.finishLate(c)
+		return a.finishBatchLate(c)
 	}
 	if !there {
-		return Result{} // a repetition, or another worker has done it
+		// The report is a repetition, or the job was dropped or done by another worker.
+		return Result{}
 	}
+	// The job has been handed out again since. A late report must not end the newer attempt.
 	if j.Receipt != c.Receipt {
 		return Result{Outcome: JobLost}
 	}
 	if j.State != Running {
-		a.endLate(c, j)
+		a.endAttemptLate(c, j)
 		return Result{}
 	}
 	w := j.worker()
 	a.idle.join(w)
-	a.track(w, func(r *record) { r.Active = now })
+	a.updateWorker(w, func(r *workerRecord) { r.LastActive = now })
 	switch batch := a.jobs.heldBy(w); {
 	case c.Kind == Done:
 		for _, done := range batch {
 			a.jobs.remove(done)
 		}
-		a.track(w, func(r *record) { r.noteDone(e.Index) })
+		a.updateWorker(w, func(r *workerRecord) { r.noteDone(e.Index) })
 	case len(batch) > 1:
-		a.breakUp(batch)
+		a.requeueBatch(batch)
 	case c.Kind == Fail:
 		a.pause(j, c.Reason, now)
-		a.track(w, func(r *record) {
+		a.updateWorker(w, func(r *workerRecord) {
 			oldest, _ := a.jobs.job(j.Queue, r.Streak.OldestJob)
 			r.Streak.add(j, oldest, e.Index)
 		})
 	case c.Kind == Expire:
 		a.expire(j, maybeLate)
 	case c.Unstarted:
+		// A job that has not run cannot have caused the interruption, so it uses up none of its free returns.
 		a.requeue(j)
 	case j.Returns < freeReturns:
 		j.Returns++
@@ -64,53 +67,60 @@ func (a *App) endAttempt(c Command, e raft.Entry) Result {
 	return Result{}
 }
 
-// endLate applies a report that is repeated, or comes after the end of its worker's lock.
-func (a *App) endLate(c Command, j Job) {
+// endAttemptLate applies a report on the job's last attempt after that attempt has ended. The report is a repetition,
+// or comes after the end of its worker's lock.
+func (a *App) endAttemptLate(c Command, j Job) {
 	switch {
 	case c.Kind == Done:
+		// No other worker has taken the job since, so the finished work counts and the job does not run twice.
 		a.jobs.remove(j)
 	case c.Unstarted && j.State == Failed:
-		// The worker was alive with the job in hand, but knows better. A job that is late is set aside again.
+		// The end of the lock has used up the job's last attempt, but the worker now says that the job never ran. The
+		// job gets that attempt back. If its deadline has passed, the next advance sets it aside again.
 		j.Failures = min(j.Failures, j.MaxFailures-1)
 		a.requeue(j)
 	}
 }
 
-// expire sets a job aside. One that has failed keeps the reason, because that has made it late.
+// expire sets a job aside because of its deadline. A job that has failed before keeps the reason of that failure, since
+// the failure has made it late.
 func (a *App) expire(j Job, reason string) {
 	if j.Failures > 0 {
 		reason = noTimeToRetry + j.Reason
 	}
 	j.State = Failed
-	j.Reason = a.ifRoom(strings.ToValidUTF8(reason[:min(len(reason), MaxReasonBytes)], ""))
+	j.Reason = a.reasonIfRoom(strings.ToValidUTF8(reason[:min(len(reason), MaxReasonBytes)], ""))
 	a.jobs.store(j)
 }
 
-// requeue puts a job back into its place.
+// requeue lets a job wait again in its old turn, without a pause.
 func (a *App) requeue(j Job) {
-	if a.isTracked() {
+	if a.hasWorkerRules() {
 		j = j.requeued()
 	}
 	a.jobs.store(j.waiting())
 }
 
+// pause ends a failed attempt. The job waits before its next attempt, or is set aside if none is left.
 func (a *App) pause(j Job, reason string, now raft.Time) {
-	j.Due = now + j.pause()
-	a.jobs.store(a.blamed(j, Paused, reason))
+	j.Due = now + j.pauseLength()
+	a.jobs.store(a.afterFailure(j, Paused, reason))
 }
 
-// blamed is Job.failed, but counts the failure only if it tells something about the job.
-func (a *App) blamed(j Job, next State, reason string) Job {
-	if !a.crews.of[j.Queue].excuses(j) {
-		return j.failed(next, a.ifRoom(reason))
+// afterFailure returns a job after a failed attempt. The failure uses up an attempt only if it is not blamed on the
+// worker.
+func (a *App) afterFailure(j Job, next State, reason string) Job {
+	if !a.workers.byQueue[j.Queue].blamesWorker(j) {
+		return j.failed(next, a.reasonIfRoom(reason))
 	}
 	j.State = next
-	j.Reason = a.ifRoom(reason)
+	j.Reason = a.reasonIfRoom(reason)
 	return j
 }
 
-// ifRoom leaves out a reason that would take the last room of the keys.
-func (a *App) ifRoom(reason string) string {
+// reasonIfRoom returns the reason, or "" if the state is nearly full. Reasons make jobs grow, and must not take the
+// last room from keys and objects.
+func (a *App) reasonIfRoom(reason string) string {
 	if a.jobs.keys.Room() < ReservedBytes/2 {
 		return ""
 	}
@@ -123,30 +133,33 @@ func (a *App) reclaim(token raft.Index, now raft.Time) {
 	for _, name := range a.jobs.names() {
 		switch batch := a.jobs.heldBy(worker{name, token}); {
 		case len(batch) == 1:
-			a.jobs.store(a.orphaned(batch[0], now))
+			a.jobs.store(a.afterWorkerLoss(batch[0], now))
 		case len(batch) > 1:
-			a.breakUp(batch)
+			a.requeueBatch(batch)
 		}
 	}
-	for _, w := range a.crews.under(token) {
-		a.crews.remove(w)
+	for _, w := range a.workers.ofLock(token) {
+		a.workers.remove(w)
 	}
 }
 
-// orphaned returns a job whose worker is gone. The job may be what kills its workers, but only if it has begun.
-// One that kills them before they are heard is never set aside. It pauses, so that the others get their turn.
-func (a *App) orphaned(j Job, now raft.Time) Job {
+// afterWorkerLoss returns a running job after the end of its worker's lock. The job may be what kills its workers, so
+// the loss counts as a failure if the job is known to have begun.
+//
+// A job that is not known to have begun is never set aside, because it may never have run. After freeReturns such
+// losses it gets the longest pause, so that the other jobs get their turn.
+func (a *App) afterWorkerLoss(j Job, now raft.Time) Job {
 	switch {
-	case !a.isTracked():
-		return j.failed(Waiting, a.ifRoom(workerGone))
-	case a.crews.record(j.worker()).Begun == j.Receipt:
-		return a.blamed(j.requeued(), Waiting, workerGone)
+	case !a.hasWorkerRules():
+		return j.failed(Waiting, a.reasonIfRoom(workerGone))
+	case a.workers.record(j.worker()).Begun == j.Receipt:
+		return a.afterFailure(j.requeued(), Waiting, workerGone)
 	case j.Returns < freeReturns:
 		j.Returns++
 		return j.requeued()
 	}
 	j.State = Paused
 	j.Due = now + firstPause<<maxDoublings
-	j.Reason = a.ifRoom(oftenUnheard)
+	j.Reason = a.reasonIfRoom(oftenUnheard)
 	return j
 }

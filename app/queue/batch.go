@@ -2,31 +2,35 @@ package queue
 
 import "github.com/edgeraft/edgeraft/raft"
 
-// comesAlone reports whether a waiting job does not fit a batch. One that was handed out before may be the reason why
-// its batch was not done. The options of the others promise something about the attempt at that very job.
-func (j Job) comesAlone() bool {
+// mustRunAlone reports whether a waiting job may not be part of a batch. A job that was handed out before may be the
+// reason why its batch was not done, and only a single attempt can show that. The strict options promise something
+// about each attempt at the job, whereas a batch that fails counts against no job.
+func (j Job) mustRunAlone() bool {
 	hasStrictOption := j.Ordered || j.Within != 0 || j.MaxFailures == 1
 	return j.Attempts > 0 || hasStrictOption
 }
 
-// gather returns the job of an open offer, and those that may go with it. Each is the one that the worker would get
-// next if it took them one by one. The caller of each method in this file holds mu.
-func (a *App) gather(w worker, o offer, most int) []Job {
+// collectBatch returns the job of an offer that can be taken, followed by the jobs that may go with it, up to most jobs
+// in all. Each job is the one that the worker would get next if it took them one by one, so a batch does not change the
+// order. The caller of each method in this file holds mu.
+func (a *App) collectBatch(w worker, o offer, most int) []Job {
 	batch := a.jobs.at(w.queue, o.job)
-	if batch[0].comesAlone() {
+	if batch[0].mustRunAlone() {
 		return batch
 	}
 	size := len(batch[0].Value)
 	for _, turn := range o.next {
-		if len(batch) >= most || turn.id < batch[len(batch)-1].ID { // the index has running jobs in the order of IDs
+		// The IDs in a batch must ascend, because the index lists a worker's jobs by ID, and a Done names the batch by
+		// its first and last ID.
+		if len(batch) >= most || turn.id < batch[len(batch)-1].ID {
 			break
 		}
 		j, _ := a.jobs.job(w.queue, turn.id)
 		size += len(j.Value)
-		if j.comesAlone() || size > MaxBatchBytes {
+		if j.mustRunAlone() || size > MaxBatchBytes {
 			break
 		}
-		if a.jobs.queues[w.queue].holdsBack(turn) || !a.isOpen(w.queue, offer{job: turn, proof: a.proof(w, turn)}) {
+		if a.jobs.queues[w.queue].holdsBack(turn) || !a.canBeTaken(w.queue, offer{job: turn, aliveAfter: a.aliveAfter(w, turn)}) {
 			break
 		}
 		batch = append(batch, j)
@@ -34,17 +38,19 @@ func (a *App) gather(w worker, o offer, most int) []Job {
 	return batch
 }
 
-// breakUp puts the jobs of a batch back into their places. Nothing tells which of them is to blame, so none is.
-func (a *App) breakUp(batch []Job) {
+// requeueBatch lets the jobs of a batch wait again in their old turns. No failure is counted, because nothing tells
+// which of the jobs is at fault.
+func (a *App) requeueBatch(batch []Job) {
 	for i, j := range batch {
 		batch[i] = j.requeued()
 	}
 	a.jobs.storeOld(batch[0].Queue, batch)
 }
 
-// finishLate applies the Done of a batch that is repeated, or comes after the end of its worker's lock. It succeeds only
-// if no job of the batch can run again. The first job alone does not tell that, because another worker may have done it.
-func (a *App) finishLate(c Command) (result Result) {
+// finishBatchLate applies the Done of a batch that is repeated, or comes after the end of its worker's lock. It removes
+// the jobs that no other worker has taken since. The outcome is JobLost if a job of the batch is still there under a
+// later receipt. The first job alone cannot tell that, because another worker may have done it.
+func (a *App) finishBatchLate(c Command) (result Result) {
 	var done []Job
 	for j := range a.jobs.from(c.Queue, c.ID) {
 		if j.ID > c.Last {
@@ -62,9 +68,10 @@ func (a *App) finishLate(c Command) (result Result) {
 	return result
 }
 
-// handOutRest begins a new attempt at what a Drop has left of a worker's batch. The worker thus learns that it must
-// stop, and gets the rest with its next take. No other worker may have those jobs meanwhile.
-func (a *App) handOutRest(w worker, receipt raft.Index) {
+// restartBatch gives a new receipt to the jobs that a Drop has left of a worker's batch. The worker thus learns that it
+// must stop, and gets those jobs with its next take. They stay running meanwhile, because another worker would
+// otherwise begin them while this worker is still at work.
+func (a *App) restartBatch(w worker, receipt raft.Index) {
 	for _, j := range a.jobs.heldBy(w) {
 		a.jobs.store(j.taken(j.Device(), j.Token, receipt))
 	}

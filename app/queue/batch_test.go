@@ -48,7 +48,7 @@ func TestBatchIsStoredWholeOrNotAtAll(t *testing.T) {
 	large.More = append(large.More, nil)
 	_, err := large.Encode()
 	d.equal(err != nil, true)
-	d.equal(trackedDevice(t).do(batchOf("a b")).Outcome, Malformed)
+	d.equal(deviceWithWorkerRules(t).do(batchOf("a b")).Outcome, Malformed)
 }
 
 func TestBatchThatIsNotDoneBlamesNoJob(t *testing.T) {
@@ -68,22 +68,30 @@ func TestBatchThatIsNotDoneBlamesNoJob(t *testing.T) {
 			d.end(Fail, d.takesBatch(h, 3, "bad"))
 			d.end(Done, d.takesBatch(h, 3, "c"))
 			d.end(Done, d.takesBatch(h, 3, "d e"))
+			// The job was handed out twice, but only the single attempt counts. A second failure would have set it
+			// aside.
 			d.has("bad paused 2")
 		})
 	}
 }
 
 func TestJobsWithStrictOptionsComeAlone(t *testing.T) {
-	for _, option := range []Command{{Ordered: true}, {Within: 60_000}, {Attempts: 1}} {
-		d := newestDevice(t)
-		d.do(batchOf("a b"))
-		d.putWith("strict", option)
-		d.putWith("later", Command{After: 60_000})
-		d.do(batchOf("c d"))
-		h := d.session()
-		for _, want := range []string{"a b", "strict", "c d"} {
-			d.end(Done, d.takesBatch(h, 10, want))
-		}
+	for name, option := range map[string]Command{
+		"ordered":          {Ordered: true},
+		"with a deadline":  {Within: 60_000},
+		"with one attempt": {Attempts: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newestDevice(t)
+			d.do(batchOf("a b"))
+			d.putWith("strict", option)
+			d.putWith("later", Command{After: 60_000})
+			d.do(batchOf("c d"))
+			h := d.session()
+			for _, want := range []string{"a b", "strict", "c d"} {
+				d.end(Done, d.takesBatch(h, 10, want))
+			}
+		})
 	}
 }
 
@@ -139,6 +147,7 @@ func TestDropEndsTheAttemptAtABatch(t *testing.T) {
 	first := d.takesBatch(h, 3, "a b c")
 	d.do(Command{Kind: Drop, ID: id + 1, Last: id + 1})
 	d.equal(d.end(Fail, first), JobLost)
+	// The drop has begun a second attempt at the rest of the batch, under a new receipt.
 	d.has("a running 2", "c running 2")
 	d.end(Done, d.takesBatch(h, 3, "a c"))
 	d.has()
@@ -149,7 +158,7 @@ func TestBatchesOfCommandsLeaveTheHistoryWhole(t *testing.T) {
 	for i := range commands {
 		commands[i] = fmt.Appendf(nil, "%300d", i)
 	}
-	old := trackedDevice(t)
+	old := deviceWithWorkerRules(t)
 	old.apply(kv.Batch(commands), nil)
 	old.equal(len(old.events), 0)
 

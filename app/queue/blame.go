@@ -9,97 +9,117 @@ import (
 )
 
 const (
-	// brokenStreak is the number of different jobs that a worker fails in a row before it counts as broken.
+	// brokenStreak is the number of different jobs that a worker must fail in a row to count as broken.
 	brokenStreak = 2
-	// The rest of a broken worker doubles from firstPause up to 4 s. It is short, because the worker may be mended.
-	maxRestDoublings = 2
-	// reserveFor is how long a job that has failed waits for a better worker, who may be busy or hang.
-	reserveFor = raft.Time(60 * 1000)
+	// maxBackoffDoublings limits the backoff of a broken worker to 4 s. The limit is low, because the worker may be
+	// repaired at any time, or may only have met bad jobs.
+	maxBackoffDoublings = 2
+	// retryReservation is how long a failed job is reserved for a better worker. The reservation must end, because that
+	// worker may be busy for long, or hang.
+	retryReservation = raft.Time(60 * 1000)
 )
 
-func (r record) isProven() bool { return r.Done != 0 && r.Streak.Jobs == 0 }
-func (r record) isBroken() bool { return r.Streak.Jobs >= brokenStreak }
+// lastAttemptSucceeded reports whether the worker has done a job, and has failed none since.
+func (r workerRecord) lastAttemptSucceeded() bool { return r.LastDone != 0 && r.Streak.JobCount == 0 }
+func (r workerRecord) isBroken() bool             { return r.Streak.JobCount >= brokenStreak }
 
-func (r *record) noteDone(entry raft.Index) {
-	r.Done = entry
-	r.Streak = streak{}
+func (r *workerRecord) noteDone(entry raft.Index) {
+	r.LastDone = entry
+	r.Streak = failureStreak{}
 }
 
-// add notes a failure. oldest is OldestJob as it is now, without a State if it is gone.
-func (s *streak) add(j, oldest Job, entry raft.Index) {
-	if s.LastJob != j.ID && s.Jobs < math.MaxUint8 {
-		s.Jobs++
+// add notes that the worker has failed the job j at an entry. oldest is the present state of OldestJob, and is the zero
+// Job if that job is gone.
+func (s *failureStreak) add(j, oldest Job, entry raft.Index) {
+	if s.LastJob != j.ID && s.JobCount < math.MaxUint8 {
+		s.JobCount++
 	}
 	if isSettled := oldest.State == 0 || oldest.State == Failed; isSettled || j.turn().isBefore(oldest.turn()) {
 		s.OldestJob = j.ID
 	}
-	s.Since = cmp.Or(s.Since, entry)
+	s.FirstEntry = cmp.Or(s.FirstEntry, entry)
 	s.LastJob = j.ID
 }
 
-// has reports whether a job is known to be in the streak. Workers take the oldest job, so two are enough to go on.
-func (s streak) has(job uint64) bool { return job == s.OldestJob || job == s.LastJob }
+// has reports whether the worker is known to have failed a job in this streak. A record has a fixed size, and so cannot
+// list all failed jobs. Workers take the oldest job first, so the oldest and the last job are enough for the queue to
+// make progress.
+func (s failureStreak) has(job uint64) bool { return job == s.OldestJob || job == s.LastJob }
 
-// referee returns the worker that has last done a job, or else the oldest, or else 0. A program that exits at each
-// failure is always new, so it comes last.
-func (c crew) referee() (best raft.Index) {
-	for token, r := range c {
-		if best == 0 || cmp.Or(cmp.Compare(r.Done, c[best].Done), cmp.Compare(best, token)) > 0 {
+// referenceWorker returns the token of the worker whose failures say most about a job. That is the worker that has most
+// recently done a job, or the oldest worker if none has done one. The result is 0 if there are no workers.
+//
+// A program that exits at each failure returns as a new worker each time, so the oldest worker is preferred.
+func (ws workerSet) referenceWorker() (best raft.Index) {
+	for token, r := range ws {
+		if best == 0 || cmp.Or(cmp.Compare(r.LastDone, ws[best].LastDone), cmp.Compare(best, token)) > 0 {
 			best = token
 		}
 	}
 	return best
 }
 
-// hopes returns the workers that may yet do a job which has failed. While the referee fails, these are the others that
-// were there when that began, and have not failed this job.
-func (c crew) hopes(job uint64) (tokens []raft.Index) {
-	referee := c.referee()
-	failsSince := c[referee].Streak.Since
-	for token, r := range c {
-		isHope := token < failsSince && !r.Streak.has(job)
-		if token == referee {
-			isHope = failsSince == 0
+// retryCandidates returns the workers that might still succeed with a failed job:
+//   - every worker whose last attempt succeeded;
+//   - the reference worker, unless it is failing too;
+//   - if it is failing, the other workers that took their lock before its first failure and have not failed this job.
+//
+// Later workers are left out. A program that crashes on the job returns as a new worker each time, so the job would
+// never use up its attempts.
+func (ws workerSet) retryCandidates(job uint64) (tokens []raft.Index) {
+	reference := ws.referenceWorker()
+	failsSince := ws[reference].Streak.FirstEntry
+	for token, r := range ws {
+		// A token is the index of the entry that granted the lock, so it can be compared with the index of a failure.
+		isCandidate := token < failsSince && !r.Streak.has(job)
+		if token == reference {
+			isCandidate = failsSince == 0
 		}
-		if isHope || r.isProven() {
+		if isCandidate || r.lastAttemptSucceeded() {
 			tokens = append(tokens, token)
 		}
 	}
 	return tokens
 }
 
-// hasBetter reports whether a worker should leave a job that has failed to another. Without hopes, the job is for the
-// referee, whose failures count then, and for any worker that is new.
-func (c crew) hasBetter(token raft.Index, job uint64) bool {
-	if hopes := c.hopes(job); len(hopes) > 0 {
-		return !slices.Contains(hopes, token)
+// hasBetterWorker reports whether a worker should leave a failed job to another worker. If the job has no retry
+// candidates, it is open to the reference worker, whose failures then count, and to any worker that is not failing.
+func (ws workerSet) hasBetterWorker(token raft.Index, job uint64) bool {
+	if candidates := ws.retryCandidates(job); len(candidates) > 0 {
+		return !slices.Contains(candidates, token)
 	}
-	return token != c.referee() && c[token].Streak.Jobs > 0
+	return token != ws.referenceWorker() && ws[token].Streak.JobCount > 0
 }
 
-// excuses reports whether the failure of a running job tells nothing about it.
-func (c crew) excuses(j Job) bool {
-	switch r, listed := c[j.Token]; {
-	case !listed, r.isProven():
+// blamesWorker reports whether the failure of a running job is blamed on its worker, and so uses up none of the job's
+// attempts. Without this rule, one worker that has lost its printer would set all jobs aside while the other workers
+// are busy.
+func (ws workerSet) blamesWorker(j Job) bool {
+	switch r, listed := ws[j.Token]; {
+	case !listed, r.lastAttemptSucceeded():
 		return false
-	case j.Failures == 0 && r.Streak.Jobs == 0: // nothing speaks against either
+	// This is the first failure of both the job and the worker, so nothing shows that the worker is at fault.
+	case j.Failures == 0 && r.Streak.JobCount == 0:
 		return false
 	}
+	// The worker is in doubt. Its failure counts only if it is the reference worker, and no other worker might still
+	// succeed. A lone worker meets both conditions, so a bad job is set aside in the end.
 	isOther := func(token raft.Index) bool { return token != j.Token }
-	return isOther(c.referee()) || slices.ContainsFunc(c.hopes(j.ID), isOther)
+	return isOther(ws.referenceWorker()) || slices.ContainsFunc(ws.retryCandidates(j.ID), isOther)
 }
 
-// restsUntil returns the end of a broken worker's pause, or 0.
-func (r record) restsUntil() raft.Time {
+// backoffUntil returns the cluster time until which a broken worker gets no retry, or 0 for a worker that is not
+// broken.
+func (r workerRecord) backoffUntil() raft.Time {
 	if !r.isBroken() {
 		return 0
 	}
-	return r.Active + firstPause<<min(r.Streak.Jobs-brokenStreak, maxRestDoublings)
+	return r.LastActive + firstPause<<min(r.Streak.JobCount-brokenStreak, maxBackoffDoublings)
 }
 
-// hasSoundIdler reports whether a worker that is not broken could take a job at once.
-func (c crew) hasSoundIdler(x index) bool {
-	for token, r := range c {
+// hasUsableIdleWorker reports whether a worker that is not broken could take a job at once.
+func (ws workerSet) hasUsableIdleWorker(x queueIndex) bool {
+	for token, r := range ws {
 		if _, busy := x.runningUnder(token); !busy && !r.isBroken() {
 			return true
 		}

@@ -12,7 +12,7 @@ import (
 )
 
 func TestJobThatHasNotRunIsNeverSetAside(t *testing.T) {
-	d := trackedDevice(t)
+	d := deviceWithWorkerRules(t)
 	d.putWith("a", Command{Attempts: 1})
 	for range 2 * freeReturns {
 		h := d.session()
@@ -23,11 +23,13 @@ func TestJobThatHasNotRunIsNeverSetAside(t *testing.T) {
 		d.release(h)
 		d.now += firstPause << maxDoublings
 	}
+	// Each of the 20 rounds hands the job out twice. Past its free returns, each lost worker pauses it.
 	d.has("a paused 40")
 	h := d.session()
 	j := d.take(h)
 	d.alive(h)
 	d.release(h)
+	// This time the job is known to have begun, so the loss of its worker uses up its only attempt.
 	d.has("a failed 41")
 	d.do(Command{Kind: Return, ID: j.ID, Receipt: j.Receipt, Unstarted: true})
 	d.has("a waiting 41")
@@ -45,9 +47,9 @@ const (
 
 type printer struct {
 	habit habit
-	needs raft.Time // for one job
+	needs raft.Time // the duration of one job
 	batch uint64
-	paper int // it works for so many jobs, whatever its habit
+	paper int // the number of jobs that succeed before the habit shows
 	held  lock.Held
 	job   *Job
 	until raft.Time
@@ -116,7 +118,7 @@ func TestOnlyBadJobsAreSetAside(t *testing.T) {
 }
 
 func TestLoneBrokenWorkerSparesTheAttemptsAndTakesNewJobs(t *testing.T) {
-	d := trackedDevice(t)
+	d := deviceWithWorkerRules(t)
 	for range 20 {
 		d.putWith("good", Command{Attempts: 5})
 	}
@@ -126,13 +128,16 @@ func TestLoneBrokenWorkerSparesTheAttemptsAndTakesNewJobs(t *testing.T) {
 	}
 	d.equal(d.queues.Summaries()[0].Failed, 0)
 	jobs, _ := d.queues.List("q", 0, 0, -1)
-	d.equal(jobs[len(jobs)-1].Attempts, uint32(2))
+	// The backoff of 4 s allows about 23 retries in 90 s. The newest job gets its retry only if they are spread evenly.
+	if got := jobs[len(jobs)-1].Attempts; got != 2 {
+		t.Errorf("the newest job has %d attempts, want 2: a lone broken worker must retry the jobs in rotation", got)
+	}
 	d.put("new")
 	d.equal(string(d.take(p.held).Value), "new")
 }
 
 func TestNoRetryWaitsLongForABusyWorker(t *testing.T) {
-	d := trackedDevice(t)
+	d := deviceWithWorkerRules(t)
 	busy := d.session()
 	d.put("long")
 	d.take(busy)
@@ -140,16 +145,19 @@ func TestNoRetryWaitsLongForABusyWorker(t *testing.T) {
 		d.put("bad")
 	}
 	p := &printer{}
-	for ; d.now < 2*reserveFor; d.now += 500 {
+	for ; d.now < 2*retryReservation; d.now += 500 {
 		d.alive(busy)
 		d.step(p)
 	}
 	jobs, _ := d.queues.List("q", 0, 0, -1)
-	d.equal(jobs[6].Attempts, uint32(2))
+	lastBadJob := jobs[6]
+	if got := lastBadJob.Attempts; got != 2 {
+		t.Errorf("attempts = %d, want 2: a retry must not wait for the busy worker for ever", got)
+	}
 }
 
 func TestBadJobsKeepNoJobUntried(t *testing.T) {
-	d := trackedDevice(t)
+	d := deviceWithWorkerRules(t)
 	d.put("long")
 	for range 8 {
 		d.putWith("bad", Command{Within: 500})

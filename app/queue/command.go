@@ -16,9 +16,10 @@ import (
 // format is the first byte of every command of this package. A Command in CBOR follows.
 const format = 19
 
-// Limits of the format.
+// These limits are part of the format, because all devices must refuse the same commands.
 const (
-	MaxQueues      = 256 // with jobs
+	// MaxQueues limits the queues that have jobs. From lock.LevelBatches on, a small reserve is added.
+	MaxQueues      = 256
 	MaxAttempts    = 1000
 	MaxReasonBytes = 200
 	MaxJobsInPut   = 256
@@ -30,8 +31,8 @@ const (
 	MaxWait = raft.Time(10 * 365 * 24 * 3600 * 1000)
 	// ReservedBytes is the room in the state that queues leave to keys and objects.
 	ReservedBytes = 2 << 20
-	// maxBatch bounds the jobs that one entry looks at, so that a long queue does not block the main loop.
-	maxBatch = 512
+	// maxJobsPerEntry limits the jobs that one entry looks at, so that a long queue does not block the loop of Raft.
+	maxJobsPerEntry = 512
 )
 
 // ErrBadCommand means that the caller's input breaks the format.
@@ -40,21 +41,25 @@ var ErrBadCommand = errors.New("invalid call for a queue")
 // Kind is the kind of a Command. The numbers are stored.
 type Kind uint8
 
-// The kinds, with the fields that they use.
+// Each kind is listed with the fields of Command that it uses.
 const (
 	Put    Kind = 1 // Value, More, Attempts
 	Take   Kind = 2 // Lock, Token, Batch
 	Done   Kind = 3 // ID, Receipt; Last for a batch
 	Fail   Kind = 4 // ID, Receipt, Reason
 	Return Kind = 5 // ID, Receipt
-	Retry  Kind = 6 // the jobs from ID to Last in State
-	Drop   Kind = 7 // the same
+	Retry  Kind = 6 // ID, Last, State
+	Drop   Kind = 7 // ID, Last, State
 
-	// These need lock.LevelWorkers.
-	PutMany Kind = 8  // Jobs; it stores them in order, up to the first that has no room
-	Alive   Kind = 9  // Signs
-	Advance Kind = 10 // it only does what has fallen due
-	Expire  Kind = 11 // ID, Receipt; it sets aside a job that its worker must not begin
+	// The kinds from here on need lock.LevelWorkers.
+	// PutMany stores the puts in Jobs in order, up to the first put that is refused.
+	PutMany Kind = 8
+	Alive   Kind = 9 // Signs
+	// Advance has no fields. It changes the jobs whose deadline, pause or scheduled time has passed.
+	Advance Kind = 10
+	// Expire sets aside a job that its worker must not begin, because its deadline may have passed. It uses ID and
+	// Receipt.
+	Expire Kind = 11
 )
 
 var kindNames = [...]string{
@@ -64,40 +69,57 @@ var kindNames = [...]string{
 
 // Command is a change of one queue.
 type Command struct {
-	Kind     Kind       `cbor:"1,keyasint"`
-	Queue    string     `cbor:"2,keyasint"`
-	Value    []byte     `cbor:"3,keyasint,omitempty"`
-	Attempts uint64     `cbor:"4,keyasint,omitempty"` // the job is set aside after so many failures
+	Kind  Kind   `cbor:"1,keyasint"`
+	Queue string `cbor:"2,keyasint"`
+	Value []byte `cbor:"3,keyasint,omitempty"`
+	// Attempts is the number of failures after which the job of a Put is set aside.
+	Attempts uint64     `cbor:"4,keyasint,omitempty"`
 	Lock     string     `cbor:"5,keyasint,omitempty"`
 	Token    raft.Index `cbor:"6,keyasint,omitempty"`
 	ID       uint64     `cbor:"7,keyasint,omitempty"`
 	Receipt  raft.Index `cbor:"8,keyasint,omitempty"`
 	Reason   string     `cbor:"9,keyasint,omitempty"`
-	Last     uint64     `cbor:"10,keyasint,omitempty"` // 0: the newest job
-	State    State      `cbor:"11,keyasint,omitempty"` // 0: any
+	// Last ends the range of jobs that begins at ID. For a Retry or a Drop, 0 stands for the newest job.
+	Last uint64 `cbor:"10,keyasint,omitempty"`
+	// State limits a Retry or a Drop to the jobs in that state. The value 0 stands for any state.
+	State State `cbor:"11,keyasint,omitempty"`
 
-	// The further fields need lock.LevelWorkers. Times are in milliseconds.
-	Ordered   bool         `cbor:"12,keyasint,omitempty"` // Put: later jobs wait through its failures
-	After     raft.Time    `cbor:"13,keyasint,omitempty"` // Put
-	Within    raft.Time    `cbor:"14,keyasint,omitempty"` // Put: counted from the end of After; 0: no limit
-	Stamp     *stamp.Stamp `cbor:"15,keyasint,omitempty"` // Put: when the agent got it; Within needs that
-	Waited    raft.Time    `cbor:"16,keyasint,omitempty"` // Put: what has surely passed between the Stamp and the proposal
-	Jobs      []Command    `cbor:"17,keyasint,omitempty"`
-	Heard     raft.Index   `cbor:"18,keyasint,omitempty"` // Take: as in a Sign
-	Signs     []Sign       `cbor:"19,keyasint,omitempty"`
-	Unstarted bool         `cbor:"20,keyasint,omitempty"` // Return: the job has not run
-	Lag       raft.Time    `cbor:"21,keyasint,omitempty"` // Put: from the caller's first try to the Stamp; it shortens Within
+	// The fields from here on need lock.LevelWorkers. Times are in milliseconds.
+	//
+	// Ordered makes all later jobs wait until the job of a Put is done or set aside.
+	Ordered bool `cbor:"12,keyasint,omitempty"` // Put: later jobs wait through its failures
+	// After delays the job of a Put.
+	After raft.Time `cbor:"13,keyasint,omitempty"`
+	// Within is the time in which an attempt must begin, counted from the end of After. The value 0 sets no deadline.
+	Within raft.Time `cbor:"14,keyasint,omitempty"`
+	// Stamp is when the agent received the Put. A Put with Within needs it.
+	Stamp *stamp.Stamp `cbor:"15,keyasint,omitempty"`
+	// Waited is the time that has surely passed between the Stamp and the proposal. It shortens After.
+	Waited raft.Time `cbor:"16,keyasint,omitempty"`
+	Jobs   []Command `cbor:"17,keyasint,omitempty"`
+	// Heard is the sign of life that comes with a Take. See Sign.Heard.
+	Heard raft.Index `cbor:"18,keyasint,omitempty"`
+	Signs []Sign     `cbor:"19,keyasint,omitempty"`
+	// Unstarted says in a Return that the job has not run.
+	Unstarted bool `cbor:"20,keyasint,omitempty"`
+	// Lag is the time from the caller's first try of a Put to the Stamp. It shortens Within.
+	Lag raft.Time `cbor:"21,keyasint,omitempty"`
 
-	// These need lock.LevelBatches.
-	More  [][]byte `cbor:"22,keyasint,omitempty"` // Put: the values of further jobs; all are stored, or none
-	Batch uint64   `cbor:"23,keyasint,omitempty"` // Take: the worker takes up to so many jobs at once
+	// The fields from here on need lock.LevelBatches.
+	//
+	// More has the values of further jobs of a Put. All jobs of the Put are stored, or none.
+	More [][]byte `cbor:"22,keyasint,omitempty"` // Put: the values of further jobs; all are stored, or none
+	// Batch is the greatest number of jobs that a Take accepts at once.
+	Batch uint64 `cbor:"23,keyasint,omitempty"`
 }
 
-// Sign is an agent's report on a worker that has a job.
+// Sign is a sign of life of a worker that has a job, as its agent has seen it.
 type Sign struct {
 	Token raft.Index `cbor:"1,keyasint"`
-	Heard raft.Index `cbor:"2,keyasint"`           // the worker was alive after this entry
-	Begun raft.Index `cbor:"3,keyasint,omitempty"` // it was alive with the attempt of this receipt in hand
+	// Heard is the index of an entry after which the worker was alive.
+	Heard raft.Index `cbor:"2,keyasint"`
+	// Begun is the receipt of an attempt that the worker is known to have received.
+	Begun raft.Index `cbor:"3,keyasint,omitempty"`
 }
 
 // Level returns the level that the cluster needs for the command.
@@ -115,7 +137,9 @@ func (c Command) Level() int {
 	return lock.LevelQueues
 }
 
-// Essence returns what all repetitions of the command have in common (envelope.Variant), or nil if they are equal.
+// Essence returns what all repetitions of the command have in common (see envelope.Variant), or nil if the repetitions
+// are equal byte for byte. Each repetition of a Put has a new Stamp, and would otherwise be refused as a different
+// command under the same idempotency key.
 func (c Command) Essence() []byte {
 	if c.Kind != PutMany && c.Stamp == nil {
 		return nil
@@ -134,7 +158,7 @@ func (c Command) content() []byte {
 // Values returns the value of each job of a Put.
 func (c Command) Values() [][]byte { return append([][]byte{c.Value}, c.More...) }
 
-// Puts returns a Put itself, or those in a PutMany.
+// Puts returns the puts of a command: the Put itself, or the Jobs of a PutMany.
 func (c Command) Puts() []Command {
 	if c.Kind == Put {
 		return []Command{c}
@@ -257,24 +281,28 @@ func Describe(data []byte) (op, name, text string, ok bool) {
 // Outcome tells why a command had no effect. The numbers are stored with idempotency keys.
 type Outcome uint8
 
-// The outcomes.
 const (
 	OK        Outcome = 0
 	Malformed Outcome = 1
-	Full      Outcome = 2
-	TooMany   Outcome = 3 // MaxQueues is reached
-	LockLost  Outcome = 4
-	JobLost   Outcome = 5 // the job has another receipt
+	// Full means that the state has no room for the jobs.
+	Full Outcome = 2
+	// TooMany means that the limit of queues with jobs is reached.
+	TooMany Outcome = 3
+	// LockLost means that the lock of a Take has ended.
+	LockLost Outcome = 4
+	// JobLost means that the job has been handed out again, or restored, since the reported attempt.
+	JobLost Outcome = 5
 )
 
 // Result is the result of a Command.
 type Result struct {
 	Outcome Outcome
-	// ID is the first job of a Put or Take; 0 if none was waiting. After Retry or Drop it is 0, or else a further
-	// command has to go on from ID to Last.
-	ID    uint64
-	Last  uint64
-	Count uint64 // of the jobs that Retry or Drop has changed, or of the puts that PutMany has stored
+	// ID is the first job of a Put or Take, or 0 if a Take got no job. After a Retry or a Drop it is 0 if the range is
+	// finished. Otherwise a further command has to go on from ID to Last.
+	ID   uint64
+	Last uint64
+	// Count is the number of jobs that a Retry or a Drop has changed, or of puts that a PutMany has stored.
+	Count uint64
 }
 
 func (r Result) encode() []byte {

@@ -31,6 +31,7 @@ func blank(t *testing.T) *device {
 	return d
 }
 
+// newDevice has only the rules of lock.LevelQueues.
 func newDevice(t *testing.T) *device {
 	d := blank(t)
 	d.apply(lock.Raise(lock.LevelQueues))
@@ -68,6 +69,7 @@ func (d *device) do(c Command) Result {
 	return ParseResult(d.apply(c.Encode()))
 }
 
+// put stores a job that is set aside at its second failure.
 func (d *device) put(value string) Result {
 	return d.do(Command{Kind: Put, Value: []byte(value), Attempts: 2})
 }
@@ -90,7 +92,7 @@ func (d *device) end(kind Kind, j *Job) Outcome {
 	return d.do(Command{Kind: kind, ID: j.ID, Receipt: j.Receipt, Reason: strings.Repeat("r", MaxReasonBytes)}).Outcome
 }
 
-// has checks the value, state and attempts of each job.
+// has checks all jobs of the queue. Each string gives a job's value, its state, and how often it was handed out.
 func (d *device) has(want ...string) {
 	d.Helper()
 	var got []string
@@ -129,16 +131,17 @@ func (d *device) hasKeys(want ...string) {
 	d.equal(d.keys.Stats().Keys, len(want))
 }
 
-func trackedDevice(t *testing.T) *device {
+// deviceWithWorkerRules has the rules of lock.LevelWorkers, but no batches.
+func deviceWithWorkerRules(t *testing.T) *device {
 	d := newDevice(t)
 	d.now = 1000
 	d.apply(lock.Raise(lock.LevelWorkers))
 	return d
 }
 
-// newestDevice has all rules.
+// newestDevice has the rules of all levels.
 func newestDevice(t *testing.T) *device {
-	d := trackedDevice(t)
+	d := deviceWithWorkerRules(t)
 	d.apply(lock.Raise(lock.KnownLevel()))
 	return d
 }
@@ -153,7 +156,7 @@ func (d *device) putWith(value string, c Command) Result {
 	return d.do(c)
 }
 
-// alive reports that a worker has just called, with its job in hand.
+// alive tells the cluster that a worker has just called, and that its job has begun.
 func (d *device) alive(h lock.Held) {
 	sign := Sign{Token: h.Token, Heard: d.index}
 	if j := d.queues.Prospect("q", h.Token, d.now).Job; j != nil {

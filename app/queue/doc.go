@@ -1,70 +1,106 @@
-// Package queue is the state machine of work queues. It keeps each job in a private key of package kv, so
-// snapshots, backups and the limit of the state cover jobs. A worker is the holder of a lock, usually a session.
+// Package queue is the state machine of work queues. It keeps each job in a private key of package kv, so snapshots,
+// backups and the limit of the state cover jobs. A worker is the holder of a lock, usually a session. An attempt lasts
+// from the take of a job until its worker reports on it, or the worker's lock ends.
 //
 // # The life of a job
 //
-//	put ─> Waiting ── take ─> Running ── done ─> (gone)
+//	from                      by                                           to
+//	(new)                     Put                                          Waiting
+//	(new)                     Put with After                               Scheduled
+//	Scheduled, Paused         a Take or an Advance, once the job is due    Waiting
+//	Waiting                   Take                                         Running
+//	Running                   Done                                         (gone)
+//	Running                   Fail                                         Paused
+//	Running                   Return, or the end of the lock               Waiting (see Lost attempts)
+//	Running                   a failure that uses up the last attempt      Failed
+//	Running                   Expire                                       Failed
+//	any but Running           a Take or an Advance after the deadline      Failed
+//	Failed, Paused            Retry                                        Waiting
+//	any                       Drop                                         (gone)
 //
-//	Running ── return, or the lock ends ─> Waiting
-//	Running ── fail ─> Paused ── a take after the pause ─> Waiting
-//	Running ── fail, or the lock ends, at the last attempt ─> Failed ── retry ─> Waiting
-//	put for later ─> Scheduled ── a take or an advance at that time ─> Waiting
-//	any ── its deadline passes before an attempt begins ─> Failed
-//
-// Only done and drop remove a job. Each step is one entry of the log.
+// Only Done and Drop remove a job. Each step is one entry of the log, so time alone changes no job. A job in the state
+// Failed is said to be set aside. The pause after a failure is 1 s, and doubles with each failure that has counted, up
+// to 256 s.
 //
 // # Order
 //
 // A worker gets the oldest waiting job, but only if the workers of all older running jobs have been heard since that
-// job became ready, and since the worker took its lock (offer.go). So the successor of a dead worker waits for the end
-// of its lock. Calls of workers are not in the log. Each agent has a Witness, which reports them when somebody waits.
+// job became ready, and since the worker took its lock (offer.go). Otherwise a restarted worker would begin a newer job
+// while the job of its dead predecessor waits for the end of the old lock.
+//
+// Calls of workers are not in the log. Each agent has a Witness, which reports a sign of life when an idle worker waits
+// for one, and when a job has run for a second. A short job therefore costs only three entries: put, take and done.
+//
+// A paused job lets newer jobs pass, unless it was put with Ordered.
 //
 // # Blame
 //
-// The end of a lock counts against a job only if its worker was heard with the job in hand. A worker that has not done
-// its last job may be broken. Its repeated failures count only if it is the one that has last done any job, and the
-// other workers have failed the same job (blame.go).
+// A failure may be the fault of the job or of its worker, and only a failure that is blamed on the job uses up an
+// attempt (blame.go). A failure counts against the job in three cases:
+//
+//   - The worker's last attempt succeeded.
+//   - Neither the worker nor the job has failed before.
+//   - The worker is the reference worker, which is the one that has most recently done a job, and no other worker might
+//     still succeed with the job.
+//
+// Two further rules keep failing workers from wasting attempts (offer.go):
+//
+//   - For a minute after its pause, a failed job is reserved for the workers that might still succeed with it.
+//   - A worker that has failed two different jobs in a row counts as broken, and waits up to 4 s before each retry. It
+//     still takes a job that has not failed at once, unless a worker that is not broken is idle.
+//
+// # Lost attempts
+//
+// The end of a lock is a failure only if the job is known to have begun, which means that its worker called its agent
+// after the job was sent. The job then waits again without a pause. Ten times, a job that is given back or lost before
+// it began simply waits again. After that, a Return is a failure, and a loss gives the job the longest pause. A Return
+// that says that the job has not run is always free.
 //
 // # Batches
 //
 // One Put may store many jobs, and one Take may hand out many (batch.go). The jobs of a take share a receipt, and a
-// report on the first counts for all. Done also names the last, so that it finds them after the end of the lock. A
-// batch that is not done counts against no job and no worker. Only a job that was never handed out joins a batch, so
-// the rules on blame meet each of those jobs alone.
+// report on the first job counts for all. Done also names the last job, so that it finds the batch after the end of the
+// lock. A batch that is not done counts against no job and no worker. Only a job that was never handed out joins a
+// batch, so the next attempt at each of those jobs is a single one, to which the rules on blame apply.
 //
 // # Times
 //
-// Cluster time may lag, but never runs ahead. So it proves that a job is not early. That a job is not late is proven
-// by its worker's agent, with package stamp, when the job is sent and again when it begins.
+// Cluster time may lag, but never runs ahead. So it proves that a job is not early. The agent of a job's worker proves
+// that the job is not late, with package stamp, when the job is sent and again when it begins. An attempt that has
+// begun may outlast the deadline. Only a Retry that names the job lifts its deadline.
 //
 // # Repeated and late commands
 //
-// A lock has at most one job or batch of a queue, and a further take changes nothing. So a worker that has missed an answer
-// just asks again. A take gives the job a receipt, which is the index of its entry. Done, fail and return name the
-// receipt, so a late one cannot touch a later attempt. The receipt outlasts the lock: work that is finished during
-// an outage counts, unless another worker has taken the job since. Put, retry and drop need an idempotency key.
+// A lock has at most one job or batch of a queue, and a further Take changes nothing. So a worker that has missed an
+// answer just asks again. A Take gives the job a receipt, which is the index of its entry. Done, Fail and Return name
+// the receipt, so a late report cannot touch a later attempt. The receipt outlasts the lock: work that is finished
+// during an outage counts, unless another worker has taken the job since. Put, Retry and Drop need an idempotency key.
 //
 // # Room
 //
 // A queue grows only while it is smaller than the room that is left in the state, and while that room is more than
-// ReservedBytes. So one queue gets half of the state at most, and leaves room for others. No later step needs room.
+// ReservedBytes. So one queue gets half of the state at most, and leaves room for others. No later step needs room, so
+// a full state can always be drained.
 //
-// All limits and pauses are constants of the format. Commands need lock.LevelQueues. The rules on order, blame and
-// times come with lock.LevelWorkers. Below it, a worker gets the oldest waiting job, and every failure counts.
-// Batches come with lock.LevelBatches.
+// # Levels
+//
+// All limits and pauses are constants of the format, because every release must compute the same state from a log.
+// Commands need lock.LevelQueues. The rules on order, blame and times come with lock.LevelWorkers. Below that level, a
+// worker gets the oldest waiting job, and every Fail and every end of a lock counts against the job. Batches come with
+// lock.LevelBatches.
 //
 // # The code around this package
 //
-//	app/queue_put.go                     put
-//	app/handle_batch.go                  the values of a batch
-//	app/queue_take.go                    take
-//	app/queue_attempt.go                 the reports of a worker
-//	app/queue_api.go                     list, retry and drop
-//	app/queue_tend.go                    what the agent proposes by itself
-//	app/queue_outbox.go                  a put through the outbox
-//	app/queue_forward.go                 from the outbox to the cluster
-//	app/stamp                            deadlines
-//	app/lock/session.go                  sessions
-//	app/client/held/work.go              the loop of a worker
-//	internal/failover/runner/worker.go   runs the command of `edgeraft queue work`
+//	app/queue_put.go                      put
+//	app/handle_batch.go                   the values of a batch
+//	app/queue_take.go                     take
+//	app/queue_attempt.go                  the reports of a worker
+//	app/queue_api.go                      list, retry and drop
+//	app/queue_tend.go                     what the agent proposes by itself
+//	app/queue_outbox.go                   a put through the outbox
+//	app/queue_forward.go                  from the outbox to the cluster
+//	app/stamp                             deadlines
+//	app/lock/session.go                   sessions
+//	app/client/held/work.go               the loop of a worker
+//	internal/failover/runner/worker.go    runs the command of `edgeraft queue work`
 package queue

@@ -8,27 +8,30 @@ import (
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
 
-// The key of a job is jobKeys, the name of its queue, a slash, and the ID in 8 bytes. Its value is a version, the
-// length of the reason in one byte, the Progress, the Terms that the version has, the reason, and the value.
-// Numbers are big-endian.
+// The key of a job consists of jobKeys, the name of its queue, a slash, and the ID in 8 bytes. The stored value has a
+// version, the length of the reason in one byte, the Progress, the Terms of that version, the reason, and the job's
+// value. Numbers are big-endian, so the keys of a queue sort by ID.
 const (
 	jobKeys = "job/"
 	idBytes = 8
 
+	// The version withoutTerms stores no Terms.
 	withoutTerms = 1
-	withSince    = 2 // Ordered and Since
-	withDeadline = 3 // these, Within and Deadline
+	// The version withSince stores Ordered and Since.
+	withSince = 2
+	// The version withDeadline also stores Within and Deadline.
+	withDeadline = 3
 )
 
-// The other private keys.
 const (
-	// lastIDKey has the highest ID so far. A restore can bring IDs that are beyond the indexes of the log.
+	// lastIDKey has the highest ID so far. A batch or a restore can use IDs beyond the indexes of the log.
 	lastIDKey = "last-job"
-	// trackedKey has the cluster time at which lock.LevelWorkers was reached. Older jobs count their age from then.
-	trackedKey = "tracked-since"
-	// removedKey has the spans of IDs that restores have removed.
+	// workerRulesKey has the cluster time at which lock.LevelWorkers was reached. Jobs from before that level count
+	// their age from then.
+	workerRulesKey = "tracked-since"
+	// removedKey has the ranges of IDs that restores have removed.
 	removedKey = "removed-jobs"
-	// workerKeys is followed by a queue and a token, as in the key of a job. The value is a record.
+	// workerKeys is followed by a queue and a token, as in the key of a job. The value is a workerRecord.
 	workerKeys = "worker/"
 )
 
@@ -59,7 +62,7 @@ func appendFixed(b []byte, value any) []byte {
 
 func (t *Terms) version() byte {
 	switch {
-	case !t.stored:
+	case !t.hasTerms:
 		return withoutTerms
 	case t.Within == 0:
 		return withSince
@@ -88,7 +91,7 @@ func (j Job) encode() []byte {
 	return slices.Concat(head, []byte(j.Reason), j.Value)
 }
 
-// decodeJob reports false for a key that is no job, or is absent.
+// decodeJob decodes a stored job. It reports false if the key is not that of a job, or the value is absent or invalid.
 func decodeJob(key string, stored []byte) (Job, bool) {
 	queue, id, isJob := splitKey(jobKeys, key)
 	if !isJob {
@@ -103,7 +106,7 @@ func decodeJob(key string, stored []byte) (Job, bool) {
 			return Job{}, false
 		}
 	}
-	j.stored = version != withoutTerms
+	j.hasTerms = version != withoutTerms
 	j.Reason = string(r.Take(reasonBytes))
 	j.Value = r.Rest
 	knownState := j.State >= Waiting && j.State <= Scheduled

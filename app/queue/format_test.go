@@ -43,7 +43,7 @@ func TestStoredBytes(t *testing.T) {
 }
 
 func TestStoredBytesWithWorkers(t *testing.T) {
-	d := trackedDevice(t)
+	d := deviceWithWorkerRules(t)
 	outer := envelope.New(d.locks)
 	var got strings.Builder
 	h := d.session()

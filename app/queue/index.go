@@ -7,19 +7,28 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// index finds the next job of a queue without looking at the others.
-type index struct {
-	byState  [Scheduled + 1]places
-	ready    places // the waiting jobs, by their turn
-	fresh    places // those of them that come from no pause
-	retries  places // the others, by the end of their pause
-	ordered  places // the jobs for which later ones wait, by their turn
-	expiring places // the jobs with a deadline that wait for an attempt, by its cluster time
-	bytes    int
+// queueIndex finds the next job of a queue without reading the other jobs. It is derived from the stored jobs, and is
+// never stored itself.
+type queueIndex struct {
+	// byState lists each job exactly once. See placeOf for the order.
+	byState [Scheduled + 1]places
+	// ready lists the waiting jobs by their turn. Each of them is also in either fresh or retries.
+	ready places
+	// fresh lists the waiting jobs that do not come from a pause, by their turn.
+	fresh places
+	// retries lists the waiting jobs that come from a pause, by the end of that pause.
+	retries places
+	// ordered lists by their turn the jobs with Terms.Ordered that are waiting, running or paused.
+	ordered places
+	// expiring lists the jobs with a deadline that are neither running nor set aside, by the cluster time of the
+	// deadline.
+	expiring places
+	// bytes is the room that the jobs take in the state.
+	bytes int
 }
 
-// change applies places.with or places.without to each list that has the job.
-func (x *index) change(j Job, edit func(places, place) places) {
+// change adds a job to each list in which it belongs, or removes it. edit is places.with or places.without.
+func (x *queueIndex) change(j Job, edit func(places, place) places) {
 	x.byState[j.State] = edit(x.byState[j.State], placeOf(j))
 	if j.State == Failed {
 		return
@@ -40,7 +49,7 @@ func (x *index) change(j Job, edit func(places, place) places) {
 	}
 }
 
-func (x *index) lists() []*places {
+func (x *queueIndex) lists() []*places {
 	all := []*places{&x.ready, &x.fresh, &x.retries, &x.ordered, &x.expiring}
 	for s := range x.byState {
 		all = append(all, &x.byState[s])
@@ -48,8 +57,8 @@ func (x *index) lists() []*places {
 	return all
 }
 
-// merge adds the jobs of another index. It is quickest if those come first.
-func (x *index) merge(other index) {
+// merge adds the jobs of another index. It is quickest if the other index has the older jobs.
+func (x *queueIndex) merge(other queueIndex) {
 	own := x.lists()
 	for i, more := range other.lists() {
 		if len(*more) > 0 {
@@ -60,9 +69,12 @@ func (x *index) merge(other index) {
 	x.bytes += other.bytes
 }
 
-// place orders the jobs of one state: running ones by token, paused and scheduled ones by time, and all by age.
+// place is the position of a job in a sorted list. The meaning of rank depends on the list, and equal ranks are sorted
+// by the job's ID.
 type place struct{ rank, id uint64 }
 
+// placeOf returns the place of a job in the list of its state. Running jobs are sorted by the token of their worker,
+// paused and scheduled jobs by the time at which they are due, and the other jobs by ID alone.
 func placeOf(j Job) place {
 	switch j.State {
 	case Running:
@@ -73,9 +85,10 @@ func placeOf(j Job) place {
 	return place{0, j.ID}
 }
 
-// turn orders jobs by age. A job for later counts as put at its time.
+// turn returns the place of a job in the order in which jobs begin. A scheduled job counts as put at its scheduled
+// time. Jobs from before lock.LevelWorkers have no time, and come first.
 func (j Job) turn() place {
-	if !j.stored {
+	if !j.hasTerms {
 		return place{id: j.ID}
 	}
 	return place{uint64(j.Since), j.ID}
@@ -100,19 +113,20 @@ func (ps places) with(p place) places { return slices.Insert(ps, ps.before(p), p
 
 func (ps places) without(p place) places {
 	i := ps.before(p)
-	if i <= len(ps)/2 { // jobs usually leave near the front, which then moves little memory
+	// Jobs usually leave near the front, and shifting the front then moves less memory than shifting the rest.
+	if i <= len(ps)/2 {
 		copy(ps[1:], ps[:i])
 		return ps[1:]
 	}
 	return slices.Delete(ps, i, i+1)
 }
 
-// due returns up to maxBatch places whose rank is a time that has come.
+// due returns up to maxJobsPerEntry places whose time has come. The ranks must be cluster times.
 func (ps places) due(now raft.Time) places {
-	return ps[:min(ps.before(place{rank: uint64(now) + 1}), maxBatch)]
+	return ps[:min(ps.before(place{rank: uint64(now) + 1}), maxJobsPerEntry)]
 }
 
-// firstTime returns the earliest of ranks that are times, or 0.
+// firstTime returns the earliest time in a list whose ranks are cluster times, or 0 if the list is empty.
 func (ps places) firstTime() raft.Time {
 	if len(ps) == 0 {
 		return 0
@@ -120,19 +134,19 @@ func (ps places) firstTime() raft.Time {
 	return raft.Time(ps[0].rank)
 }
 
-// due counts the jobs whose state is to change, because their time has come.
-func (x index) due(now raft.Time) int {
+// due counts the jobs that the next advance would change.
+func (x queueIndex) due(now raft.Time) int {
 	return len(x.byState[Paused].due(now)) + len(x.byState[Scheduled].due(now)) + len(x.expiring.due(now))
 }
 
 // heldBy returns the running jobs of a lock.
-func (x index) heldBy(token raft.Index) places {
+func (x queueIndex) heldBy(token raft.Index) places {
 	running := x.byState[Running]
 	return running[running.before(place{rank: uint64(token)}):running.before(place{rank: uint64(token) + 1})]
 }
 
 // runningUnder returns the ID of the first job of a lock.
-func (x index) runningUnder(token raft.Index) (id uint64, has bool) {
+func (x queueIndex) runningUnder(token raft.Index) (id uint64, has bool) {
 	held := x.heldBy(token)
 	if len(held) == 0 {
 		return 0, false
@@ -141,14 +155,14 @@ func (x index) runningUnder(token raft.Index) (id uint64, has bool) {
 }
 
 // firstRunning returns the first job of each lock, which stands for its whole batch.
-func (x index) firstRunning() (firsts places) {
+func (x queueIndex) firstRunning() (firsts places) {
 	for rest := x.byState[Running]; len(rest) > 0; rest = rest[rest.before(place{rank: rest[0].rank + 1}):] {
 		firsts = append(firsts, rest[0])
 	}
 	return firsts
 }
 
-// earliest returns the least of the times that are not 0, or else 0.
+// earliest returns the earliest of the times that are not 0, or 0 if all are.
 func earliest(times ...raft.Time) (first raft.Time) {
 	for _, t := range times {
 		if t != 0 {

@@ -10,13 +10,16 @@ import (
 // State is the state of a job. The numbers are stored.
 type State uint8
 
-// The states.
+// The package comment shows how a job moves between these states.
 const (
-	Waiting   State = 1
-	Running   State = 2
-	Paused    State = 3 // after a failed attempt
-	Failed    State = 4 // set aside until a person retries or drops it
-	Scheduled State = 5 // put for a later time
+	Waiting State = 1
+	Running State = 2
+	// Paused means that the job waits out the pause after a failed attempt.
+	Paused State = 3
+	// Failed means that the job is set aside until a person retries or drops it.
+	Failed State = 4
+	// Scheduled means that the job was put for a later time.
+	Scheduled State = 5
 )
 
 var stateNames = [...]string{Waiting: "waiting", Running: "running", Paused: "paused", Failed: "failed", Scheduled: "scheduled"}
@@ -39,8 +42,8 @@ const (
 	maxDoublings = 8
 )
 
-// freeReturns is how often a job is given back before that counts as a failure. A job that reboots its device, or
-// has its worker cancelled, would otherwise stay first in its queue for ever.
+// freeReturns is how often a job may go back to its queue unfinished before it gets a pause. A job that reboots its
+// device, or gets its worker cancelled, would otherwise stay first in its queue for ever.
 const freeReturns = 10
 
 // Job is one job of a queue.
@@ -49,31 +52,50 @@ type Job struct {
 	ID    uint64
 	Progress
 	Terms
-	Reason string // of the last failure
-	Value  []byte // it shares memory with the state
+	// Reason explains the last failure.
+	Reason string
+	// Value shares its memory with the state, so the caller must not change it.
+	Value []byte
 }
 
 // Terms is what a put has asked for, from lock.LevelWorkers on.
 type Terms struct {
-	Since    raft.Time   // the cluster time of the put, or the one for which the job was scheduled
-	Within   raft.Time   // no attempt begins later than this after Since; 0: no limit
-	Deadline stamp.Stamp // the end of Within, on a clock that loses no time
-	Ordered  bool
+	// Since is the cluster time of the put, or the time for which the job was scheduled.
+	Since raft.Time
+	// Within is the time after Since in which an attempt must begin. The value 0 sets no deadline.
+	Within raft.Time
+	// Deadline is the end of Within on an uptime clock, which unlike cluster time also runs during outages.
+	Deadline stamp.Stamp
+	// Ordered makes all later jobs wait until this job is done or set aside.
+	Ordered bool
 
-	stored bool // false for a job from before that level, which has no room for its Terms
+	// hasTerms is false for a job from before lock.LevelWorkers. Such a job never gets Terms, because the state may
+	// have no room for them.
+	hasTerms bool
 }
 
-// Progress is stored in a fixed size, so that a job goes through its states in a full state, too.
+// Progress is the part of a job that changes. It is stored in a fixed size, so that a job can be worked on and finished
+// while the state is full.
 type Progress struct {
-	State       State
-	Attempts    uint32 // how often the job was handed out
-	Failures    uint16 // since the put or the last retry
+	State State
+	// Attempts counts how often the job was handed out. Nothing resets it.
+	Attempts uint32
+	// Failures counts the failures that were blamed on the job. The job is set aside at MaxFailures. A Retry resets it.
+	Failures    uint16
 	MaxFailures uint16
-	Returns     uint8                // since the put or the last retry, up to freeReturns
-	Token       raft.Index           // of the last worker's lock
-	Receipt     raft.Index           // of the last attempt
-	Due         raft.Time            // the end of the pause, or of the time as Scheduled
-	Worker      [raft.NodeIDLen]byte // the device of the last attempt
+	// Returns counts how often the job went back unfinished and without a failure, up to freeReturns. A Retry resets
+	// it.
+	Returns uint8
+	// Token is that of the lock under which the job was last taken. It stays after the attempt.
+	Token raft.Index
+	// Receipt is the index of the entry that began the last attempt. It stays after the attempt, so that a late Done
+	// still counts. A restore clears it.
+	Receipt raft.Index
+	// Due is the cluster time at which a paused or scheduled job starts to wait. A job keeps the end of its pause while
+	// it waits, which marks it as a retry. Any other way back to Waiting clears Due.
+	Due raft.Time
+	// Worker is the ID of the device of the last attempt.
+	Worker [raft.NodeIDLen]byte
 }
 
 // Device returns the device of the last attempt, or "".
@@ -95,13 +117,13 @@ func (j Job) waiting() Job {
 	return j
 }
 
-// requeued returns the job in its old place, for any worker. A job that waits after a pause keeps its Due instead.
+// requeued returns the job as waiting, and no longer marked as a retry, so that any worker may take it.
 func (j Job) requeued() Job {
 	j.Due = 0
 	return j.waiting()
 }
 
-// failed returns the job after a failed attempt. next is its state if attempts are left.
+// failed returns the job with one more failure. Its state is next if attempts are left, and Failed otherwise.
 func (j Job) failed(next State, reason string) Job {
 	j.State = next
 	j.Reason = reason
@@ -112,10 +134,11 @@ func (j Job) failed(next State, reason string) Job {
 	return j
 }
 
-// isLate reports whether cluster time proves that the deadline has passed, or an agent has set the job aside for it.
+// isLate reports whether cluster time proves that the deadline has passed, or the job was set aside for its deadline.
 func (j Job) isLate(now raft.Time) bool {
+	// A job that is set aside with attempts left can only have missed its deadline.
 	hasExpired := j.State == Failed && j.Failures < j.MaxFailures
 	return j.Within != 0 && (hasExpired || j.Since+j.Within <= now)
 }
 
-func (j Job) pause() raft.Time { return firstPause << min(j.Failures, maxDoublings) }
+func (j Job) pauseLength() raft.Time { return firstPause << min(j.Failures, maxDoublings) }

@@ -4,111 +4,130 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// offer is the next job of a queue for one idle worker.
+// offer is the job that one idle worker would get next. The worker may have to wait for it: see canBeTaken.
 type offer struct {
-	job  place  // its turn; the ID 0 stands for none
-	next places // the turns of the jobs that the worker would get after it
-	// proof is the entry after which the workers of all older jobs must have been alive. It is the later one of those
-	// that made the job ready, and that took the worker's lock.
-	proof raft.Index
-	// lapses is the cluster time at which the worker may get a better offer, or 0.
-	lapses raft.Time
+	// job is the turn of the offered job. Its ID is 0 if there is no job for this worker.
+	job place
+	// next has the turns of the jobs that the worker would get afterwards.
+	next places
+	// aliveAfter is the index of the entry after which the workers of all older running jobs must have been heard. It
+	// is the later of the entry that made the job ready and the entry that granted this worker's lock. A worker that
+	// died before either entry may have left an older job, which has to begin first.
+	aliveAfter raft.Index
+	// changesAt is the cluster time at which the worker may get a better offer without any new entry, or 0.
+	changesAt raft.Time
 }
 
-// offer leaves out the jobs that have fallen due since the last Take or Advance. The caller holds mu.
+// offer returns the offer for a worker. It does not see the jobs that have fallen due since the last Take or Advance.
+// The caller holds mu.
 func (a *App) offer(w worker, now raft.Time) offer {
 	x := a.jobs.queues[w.queue]
 	if len(x.ready) == 0 {
 		return offer{}
 	}
-	if !a.isTracked() {
+	if !a.hasWorkerRules() {
 		return offer{job: x.ready[0]}
 	}
-	next, lapses := a.choose(w, now)
+	next, changesAt := a.choose(w, now)
 	if len(next) == 0 || x.holdsBack(next[0]) {
-		return offer{lapses: lapses}
+		return offer{changesAt: changesAt}
 	}
-	return offer{job: next[0], next: next[1:], proof: a.proof(w, next[0]), lapses: lapses}
+	return offer{job: next[0], next: next[1:], aliveAfter: a.aliveAfter(w, next[0]), changesAt: changesAt}
 }
 
-// proof is offer.proof for a waiting job.
-func (a *App) proof(w worker, turn place) raft.Index {
+// aliveAfter returns offer.aliveAfter for a worker and a waiting job.
+func (a *App) aliveAfter(w worker, turn place) raft.Index {
 	return max(a.jobs.keys.Changed(jobKey(w.queue, turn.id)), w.token)
 }
 
-// choose returns the turns of the waiting jobs that a worker may have, and when that choice lapses. A worker that
-// seems broken may only have met bad jobs, so no job waits untried because of it.
-func (a *App) choose(w worker, now raft.Time) (turns places, lapses raft.Time) {
+// choose returns the turns of the waiting jobs that a worker may take, and the time at which that choice may change. A
+// worker that seems broken may only have met bad jobs, so no job is left untried for that reason alone.
+func (a *App) choose(w worker, now raft.Time) (turns places, changesAt raft.Time) {
 	x := a.jobs.queues[w.queue]
-	crew := a.crews.of[w.queue]
-	r := crew[w.token]
+	workers := a.workers.byQueue[w.queue]
+	r := workers[w.token]
 	first, _ := a.jobs.job(w.queue, x.ready[0].id)
-	mayRotate := len(crew) == 1 && len(x.ordered) == 0
-	switch rest := r.restsUntil(); {
-	case now < rest && crew.hasSoundIdler(x):
-		return nil, rest
+	mayRotate := len(workers) == 1 && len(x.ordered) == 0
+	switch backoffEnd := r.backoffUntil(); {
+	case now < backoffEnd && workers.hasUsableIdleWorker(x):
+		// Only a broken worker has a backoff. It leaves all jobs to the idle worker that is not broken.
+		return nil, backoffEnd
 	case r.isBroken() && x.hasFresh():
+		// No better worker is idle, and a job that has not failed may show that this worker works after all.
 		return x.fresh, 0
-	case now < rest:
-		return nil, rest
-	case r.isBroken() && mayRotate: // each job gets its next attempt before any loses its last
+	case now < backoffEnd:
+		// Only retries are left, and a broken worker would use them up quickly.
+		return nil, backoffEnd
+	case r.isBroken() && mayRotate:
+		// A lone broken worker takes the retry that has waited longest, and not the oldest job. Each job thus gets its
+		// next attempt before any job loses its last one.
 		longest, _ := a.jobs.job(w.queue, x.retries[0].id)
 		return places{longest.turn()}, 0
-	case first.isReserved(now) && crew.hasBetter(w.token, first.ID):
+	case first.isReserved(now) && workers.hasBetterWorker(w.token, first.ID):
+		// The oldest job is reserved for another worker. This worker takes a job that has not failed, or else a retry
+		// whose reservation has ended.
 		if x.hasFresh() {
-			return x.fresh, first.Due + reserveFor
+			return x.fresh, first.Due + retryReservation
 		}
 		longest, _ := a.jobs.job(w.queue, x.retries[0].id)
 		if longest.isReserved(now) {
-			return nil, longest.Due + reserveFor
+			return nil, longest.Due + retryReservation
 		}
-		return places{longest.turn()}, first.Due + reserveFor
+		return places{longest.turn()}, first.Due + retryReservation
 	}
 	return x.ready, 0
 }
 
-// isReserved reports whether a waiting job has lately ended a pause. A job with a deadline cannot afford to wait.
+// isReserved reports whether a waiting job is a retry whose reservation for a better worker has not ended. A job with a
+// deadline is never reserved, because it cannot afford to wait.
 func (j Job) isReserved(now raft.Time) bool {
 	if j.Due == 0 || j.Within != 0 {
 		return false
 	}
-	return now < j.Due+reserveFor
+	return now < j.Due+retryReservation
 }
 
-// holdsBack reports whether an older job has asked that this one waits for it.
-func (x index) holdsBack(turn place) bool { return len(x.ordered) > 0 && x.ordered[0].isBefore(turn) }
+// holdsBack reports whether the job with this turn must wait for an older job with Terms.Ordered.
+func (x queueIndex) holdsBack(turn place) bool {
+	return len(x.ordered) > 0 && x.ordered[0].isBefore(turn)
+}
 
-func (x index) hasFresh() bool { return len(x.fresh) > 0 && !x.holdsBack(x.fresh[0]) }
+func (x queueIndex) hasFresh() bool { return len(x.fresh) > 0 && !x.holdsBack(x.fresh[0]) }
 
-// takeable counts the waiting jobs that no older one holds back.
-func (x index) takeable() int {
+// takeable counts the waiting jobs that no older job holds back.
+func (x queueIndex) takeable() int {
 	if len(x.ordered) == 0 {
 		return len(x.ready)
 	}
 	return x.ready.before(place{x.ordered[0].rank, x.ordered[0].id + 1})
 }
 
-// doubts reports whether an offer waits for a sign of life from the worker of a running job.
-func (o offer) doubts(j Job, r record) bool { return j.turn().isBefore(o.job) && r.Heard < o.proof }
+// awaitsSign reports whether the offer waits for a sign of life from the worker of the running job j. r is the record
+// of that worker.
+func (o offer) awaitsSign(j Job, r workerRecord) bool {
+	return j.turn().isBefore(o.job) && r.Heard < o.aliveAfter
+}
 
-// isOpen reports whether a Take would get the job of an offer. The caller holds mu.
-func (a *App) isOpen(queue string, o offer) bool {
+// canBeTaken reports whether a Take would get the job of an offer now. The caller holds mu.
+func (a *App) canBeTaken(queue string, o offer) bool {
 	for _, running := range a.jobs.queues[queue].firstRunning() {
-		r := a.crews.of[queue][raft.Index(running.rank)]
-		if r.Heard >= o.proof {
-			continue // the usual case reads no job
+		r := a.workers.byQueue[queue][raft.Index(running.rank)]
+		if r.Heard >= o.aliveAfter {
+			// The worker has been heard, so its job need not be decoded.
+			continue
 		}
-		if j, _ := a.jobs.job(queue, running.id); o.doubts(j, r) {
+		if j, _ := a.jobs.job(queue, running.id); o.awaitsSign(j, r) {
 			return false
 		}
 	}
 	return o.job.id != 0
 }
 
-// demand returns an offer that doubts every worker for whom an idle worker waits. The caller holds mu.
-func (a *App) demand(queue string, now raft.Time) (all offer) {
+// combinedOffer merges the offers of all idle workers of a queue. The result awaits a sign from every worker from which
+// any of those offers awaits one. The caller holds mu.
+func (a *App) combinedOffer(queue string, now raft.Time) (all offer) {
 	x := a.jobs.queues[queue]
-	for token := range a.crews.of[queue] {
+	for token := range a.workers.byQueue[queue] {
 		if _, busy := x.runningUnder(token); busy {
 			continue
 		}
@@ -116,8 +135,8 @@ func (a *App) demand(queue string, now raft.Time) (all offer) {
 		if all.job.isBefore(o.job) {
 			all.job = o.job
 		}
-		all.proof = max(all.proof, o.proof)
-		all.lapses = earliest(all.lapses, o.lapses)
+		all.aliveAfter = max(all.aliveAfter, o.aliveAfter)
+		all.changesAt = earliest(all.changesAt, o.changesAt)
 	}
 	return all
 }

@@ -11,7 +11,7 @@ import (
 )
 
 func TestRestartedWorkerGetsItsPredecessorsJobFirst(t *testing.T) {
-	d := trackedDevice(t)
+	d := deviceWithWorkerRules(t)
 	d.put("open")
 	d.put("close")
 	dead := d.session()
@@ -26,7 +26,7 @@ func TestRestartedWorkerGetsItsPredecessorsJobFirst(t *testing.T) {
 }
 
 func TestWitnessReportsOnlyWhatADecisionNeeds(t *testing.T) {
-	d := trackedDevice(t)
+	d := deviceWithWorkerRules(t)
 	w := NewWitness(d.queues)
 	reports := func(want int) {
 		t.Helper()
@@ -66,7 +66,7 @@ func TestWitnessReportsOnlyWhatADecisionNeeds(t *testing.T) {
 }
 
 func TestOrderedJobHoldsLaterOnesUntilItIsSetAside(t *testing.T) {
-	d := trackedDevice(t)
+	d := deviceWithWorkerRules(t)
 	h := d.session()
 	d.putWith("tomorrow", Command{Ordered: true, After: 86_400_000})
 	d.putWith("open", Command{Ordered: true})
@@ -81,7 +81,7 @@ func TestOrderedJobHoldsLaterOnesUntilItIsSetAside(t *testing.T) {
 }
 
 func TestJobForLaterCountsAsPutAtItsTime(t *testing.T) {
-	d := trackedDevice(t)
+	d := deviceWithWorkerRules(t)
 	d.putWith("close", Command{After: 20, Ordered: true})
 	d.putWith("wait", Command{After: 10})
 	d.put("open")
@@ -96,15 +96,17 @@ func TestJobForLaterCountsAsPutAtItsTime(t *testing.T) {
 }
 
 func TestTimesOfAJob(t *testing.T) {
-	d := trackedDevice(t)
+	d := deviceWithWorkerRules(t)
 	h := d.session()
 	d.putWith("a", Command{After: 5000, Within: 2000, Waited: 1000})
+	// The job is due after 4,001 ms: After, less Waited, plus one millisecond because cluster time is rounded down.
 	d.now += 4000
 	d.do(Command{Kind: Retry})
 	d.take(h)
 	d.has("a scheduled 0")
 	d.now++
 	j := d.take(h)
+	// The deadline is the stamp of the put at 1,000, plus After and Within. Waited does not move it.
 	d.equal(j.Deadline, stamp.Stamp{Clock: 7, Time: 8000})
 
 	d.now += 2000
@@ -120,9 +122,10 @@ func TestTimesOfAJob(t *testing.T) {
 }
 
 func TestScheduledJobIsDueUntilAnEntryHasItsTime(t *testing.T) {
-	d := trackedDevice(t)
+	d := deviceWithWorkerRules(t)
 	d.putWith("later", Command{After: 30_000})
 	d.putWith("sooner", Command{After: 20_000})
+	// A scheduled job is due one millisecond after its time, because cluster time is rounded down.
 	d.equal(d.restarted().locks.Due(), d.now+20_001)
 	d.now += 20_001
 	d.apply(nil, nil)
@@ -140,6 +143,7 @@ func TestOnlyARetryByIDLiftsADeadline(t *testing.T) {
 	h := d.session()
 	d.end(Fail, d.take(h))
 	d.end(Expire, d.take(h))
+	// Three jobs are set aside, but only "in time" has not missed its deadline.
 	d.equal(d.do(Command{Kind: Retry, State: Failed}).Count, uint64(1))
 	d.has("late failed 0", "in time waiting 1", "unknown failed 1")
 	d.do(Command{Kind: Retry, ID: late.ID, Last: late.ID})
@@ -149,7 +153,7 @@ func TestOnlyARetryByIDLiftsADeadline(t *testing.T) {
 }
 
 func TestReserveOfQueuesComesOnTop(t *testing.T) {
-	for d, want := range map[*device]int{trackedDevice(t): MaxQueues, newestDevice(t): MaxQueues + fair.Queues.Reserve} {
+	for d, want := range map[*device]int{deviceWithWorkerRules(t): MaxQueues, newestDevice(t): MaxQueues + fair.Queues.Reserve} {
 		for i := range 2 * MaxQueues {
 			d.putWith("v", Command{Queue: fmt.Sprint("q", i)})
 		}
@@ -159,17 +163,20 @@ func TestReserveOfQueuesComesOnTop(t *testing.T) {
 
 func TestNewFieldsWaitForTheLevel(t *testing.T) {
 	d := newDevice(t)
-	for _, c := range []Command{{After: 1}, {Within: 1}, {Ordered: true}} {
-		d.equal(d.putWith("a", c).Outcome, Malformed)
+	for name, c := range map[string]Command{"after": {After: 1}, "within": {Within: 1}, "ordered": {Ordered: true}} {
+		if got := d.putWith("a", c).Outcome; got != Malformed {
+			t.Errorf("%s: the outcome is %d, want Malformed", name, got)
+		}
 	}
 	d.put("old")
 	d.now = 500
 	d.apply(lock.Raise(lock.LevelWorkers))
+	// A job from before the level counts its age from the entry that raised the level.
 	d.equal(d.queues.Summaries()[0].Oldest, raft.Time(500))
 }
 
 func TestWorkersAreBoundedAndNeedNoRoom(t *testing.T) {
-	d := trackedDevice(t)
+	d := deviceWithWorkerRules(t)
 	room := d.keys.Private().Room()
 	greedy := d.session()
 	for i := range maxWorkers + 10 {
@@ -177,6 +184,7 @@ func TestWorkersAreBoundedAndNeedNoRoom(t *testing.T) {
 	}
 	d.take(d.session())
 	d = d.restarted()
+	// The greedy lock stops at the limit. The second lock has no other record to give up, and still gets its first.
 	d.equal(len(d.queues.Idle()), maxWorkers+1)
 	d.equal(d.keys.Private().Room(), room)
 	d.release(greedy)

@@ -19,10 +19,10 @@ type Summary struct {
 	Full bool
 
 	Scheduled int
-	// Tracked means that the cluster has reached lock.LevelWorkers. The further fields are 0 until then.
+	// Tracked means that the cluster has reached lock.LevelWorkers. The fields below are 0 until then.
 	Tracked bool
 	Workers int
-	// Oldest is the Since of the first job that is waiting, running or paused, or 0 if there is none.
+	// Oldest is the Terms.Since of the oldest job that is waiting, running or paused, or 0 if there is no such job.
 	Oldest raft.Time
 	// Active is when one of the present workers last got a job or ended an attempt, or 0.
 	Active raft.Time
@@ -30,7 +30,7 @@ type Summary struct {
 	Taken raft.Time
 }
 
-// fullShare is the twentieth of Summary.Full.
+// A queue is reported as full when it cannot grow by one part in fullShare.
 const fullShare = 20
 
 // Summaries returns the queues that have jobs, in the order of their names.
@@ -42,16 +42,16 @@ func (a *App) Summaries() (all []Summary) {
 		all = append(all, Summary{
 			Name: name, Bytes: x.bytes, Full: a.isFull(name),
 			Waiting: len(x.byState[Waiting]), Running: len(x.byState[Running]), Paused: len(x.byState[Paused]), Failed: len(x.byState[Failed]),
-			Scheduled: len(x.byState[Scheduled]), Tracked: a.isTracked(), Workers: len(a.crews.of[name]),
-			Oldest: a.oldest(name), Active: a.crews.of[name].lastActive(), Taken: a.firstTaken(name),
+			Scheduled: len(x.byState[Scheduled]), Tracked: a.hasWorkerRules(), Workers: len(a.workers.byQueue[name]),
+			Oldest: a.oldest(name), Active: a.workers.byQueue[name].lastActive(), Taken: a.firstTaken(name),
 		})
 	}
 	return all
 }
 
-// oldest is Summary.Oldest. The caller holds mu.
+// oldest returns Summary.Oldest. The caller holds mu.
 func (a *App) oldest(queue string) (since raft.Time) {
-	if !a.isTracked() {
+	if !a.hasWorkerRules() {
 		return 0
 	}
 	x := a.jobs.queues[queue]
@@ -65,19 +65,19 @@ func (a *App) oldest(queue string) (since raft.Time) {
 	return since
 }
 
-// firstTaken is Summary.Taken. The caller holds mu.
+// firstTaken returns Summary.Taken. The caller holds mu.
 func (a *App) firstTaken(queue string) (first raft.Time) {
-	for token, r := range a.crews.of[queue] {
+	for token, r := range a.workers.byQueue[queue] {
 		if _, busy := a.jobs.queues[queue].runningUnder(token); busy {
-			first = earliest(first, r.Active)
+			first = earliest(first, r.LastActive)
 		}
 	}
 	return first
 }
 
-func (c crew) lastActive() (last raft.Time) {
-	for _, r := range c {
-		last = max(last, r.Active)
+func (ws workerSet) lastActive() (last raft.Time) {
+	for _, r := range ws {
+		last = max(last, r.LastActive)
 	}
 	return last
 }
@@ -86,34 +86,35 @@ func (c crew) lastActive() (last raft.Time) {
 func (a *App) Idle() (all []Summary) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, name := range slices.Sorted(maps.Keys(a.crews.of)) {
+	for _, name := range slices.Sorted(maps.Keys(a.workers.byQueue)) {
 		if _, hasJobs := a.jobs.queues[name]; !hasJobs {
-			all = append(all, Summary{Name: name, Tracked: true, Workers: len(a.crews.of[name])})
+			all = append(all, Summary{Name: name, Tracked: true, Workers: len(a.workers.byQueue[name])})
 		}
 	}
 	return all
 }
 
-// Times is how long a job has been waiting and running, and how long it is still held back.
+// Times says how old a job is, how long its attempt has been running, and how long it is still paused or scheduled.
 type Times struct{ Age, Running, DueIn raft.Time }
 
-// Times leaves out what the cluster has not recorded.
+// Times returns the times of a job. A time that the cluster has not recorded is 0.
 func (a *App) Times(j Job, now raft.Time) (t Times) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.isTracked() {
-		t.Age = minus(now, j.Since)
+	if a.hasWorkerRules() {
+		t.Age = subOrZero(now, j.Since)
 	}
-	if taken := a.crews.record(j.worker()).Active; j.State == Running && taken != 0 {
-		t.Running = minus(now, taken)
+	if taken := a.workers.record(j.worker()).LastActive; j.State == Running && taken != 0 {
+		t.Running = subOrZero(now, taken)
 	}
 	if j.State == Paused || j.State == Scheduled {
-		t.DueIn = minus(j.Due, now)
+		t.DueIn = subOrZero(j.Due, now)
 	}
 	return t
 }
 
-// Attempt returns a job while the attempt with this receipt is its last.
+// Attempt returns a job, and reports whether the attempt with this receipt is still the job's last. The channel is
+// closed at the next change of any queue.
 func (a *App) Attempt(queue string, id uint64, receipt raft.Index) (j Job, isLast bool, changed <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -121,7 +122,8 @@ func (a *App) Attempt(queue string, id uint64, receipt raft.Index) (j Job, isLas
 	return j, there && j.Receipt == receipt, a.nextChange()
 }
 
-// Batch returns all jobs of the attempt that a running job is in, oldest first. It is empty if that attempt has ended.
+// Batch returns all jobs that share the attempt of a running job, oldest first. The result is empty if that attempt has
+// ended.
 func (a *App) Batch(j Job) []Job {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -145,8 +147,8 @@ func (a *App) Clocks() []stamp.Clock {
 	return slices.Sorted(maps.Keys(a.jobs.clocks))
 }
 
-// Overdue returns an Advance for each queue in which a scheduled time or a deadline has come, and the next such time,
-// or 0.
+// Overdue returns an Advance for each queue in which a scheduled time or a deadline has come. It also returns the
+// earliest such time of all queues, past or future, or 0.
 func (a *App) Overdue(now raft.Time) (commands []Command, next raft.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -160,8 +162,8 @@ func (a *App) Overdue(now raft.Time) (commands []Command, next raft.Time) {
 	return commands, next
 }
 
-// List returns up to limit jobs after an ID, oldest first, and ends with the one that reaches kv.MaxListBytes.
-// The state 0 stands for all.
+// List returns up to limit jobs after an ID, in the order of their IDs. The list ends early with the job that reaches
+// kv.MaxListBytes. The state 0 stands for all states.
 func (a *App) List(queue string, state State, after uint64, limit int) (jobs []Job, more bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -170,9 +172,11 @@ func (a *App) List(queue string, state State, after uint64, limit int) (jobs []J
 		if state != 0 && State(s) != state {
 			continue
 		}
+		// These lists are sorted by ID and can be long, so only the needed part is copied.
 		if inOrderOfID := State(s) == Waiting || State(s) == Failed; inOrderOfID {
 			ps = ps[ps.before(place{id: after}):]
-			const beside = 2 // the job with the ID after, and one that tells whether more follow
+			// Two further places are needed: the job with the ID after, and one job that shows whether more follow.
+			const beside = 2
 			if limit >= 0 && len(ps)-beside > limit {
 				ps = ps[:limit+beside]
 			}
@@ -208,16 +212,22 @@ func (a *App) Busy() (tokens []raft.Index) {
 	return tokens
 }
 
-// Prospect is what a queue has for one worker.
+// Prospect tells an agent whether and when to propose a Take for one worker.
 type Prospect struct {
-	Job      *Job            // the first job that the worker has, or nil
-	Ready    int             // the jobs that a Take could get
-	Ahead    int             // the idle workers that should go first
-	NextDue  raft.Time       // when time alone may next bring a job, or 0
-	Changed  <-chan struct{} // closed when a queue changes, or a lock ends
-	Unlisted bool            // the cluster knows the worker only after a Take, even if that gets no job
+	// Job is the first job that the worker already has, or nil.
+	Job *Job
+	// Ready is the number of jobs that a Take could get or change now.
+	Ready int
+	// Ahead is the number of idle workers that should go first.
+	Ahead int
+	// NextDue is the cluster time at which a job may become ready without any new entry, or 0.
+	NextDue raft.Time
+	// Changed is closed when a queue changes or a lock ends.
+	Changed <-chan struct{}
+	// Unlisted means that the cluster has no record of the worker. Any Take creates one, even if it gets no job.
+	Unlisted bool
 
-	proof raft.Index
+	aliveAfter raft.Index
 }
 
 // Prospect looks at a queue for the worker whose lock has this token.
@@ -227,12 +237,12 @@ func (a *App) Prospect(queue string, token raft.Index, now raft.Time) Prospect {
 	w := worker{queue, token}
 	x := a.jobs.queues[queue]
 	o := a.offer(w, now)
-	p := Prospect{Ready: x.due(now), Ahead: a.idle.ahead(w), Changed: a.nextChange(), proof: o.proof}
-	p.Unlisted = a.isTracked() && !a.crews.has(w)
+	p := Prospect{Ready: x.due(now), Ahead: a.idle.ahead(w), Changed: a.nextChange(), aliveAfter: o.aliveAfter}
+	p.Unlisted = a.hasWorkerRules() && !a.workers.has(w)
 	if p.Ready == 0 {
-		p.NextDue = earliest(x.byState[Paused].firstTime(), x.byState[Scheduled].firstTime(), o.lapses)
+		p.NextDue = earliest(x.byState[Paused].firstTime(), x.byState[Scheduled].firstTime(), o.changesAt)
 	}
-	if a.isOpen(queue, o) {
+	if a.canBeTaken(queue, o) {
 		p.Ready += x.takeable()
 	}
 	if j, has := a.jobs.runningUnder(queue, token); has {

@@ -12,9 +12,12 @@ import (
 
 // Room is what the hard limits leave to one queue.
 type Room struct {
-	Queues int // how many more queues may get jobs
-	Bytes  int // for the jobs of all queues
-	Held   int // the bytes of this queue
+	// Queues is the number of further queues that may get jobs.
+	Queues int
+	// Bytes is the room that is left for the jobs of all queues.
+	Bytes int
+	// Held is the room that this queue takes.
+	Held int
 }
 
 // Room returns the room of a queue.
@@ -36,7 +39,7 @@ func (a *App) room(queue string) Room {
 	}
 }
 
-// isFull is Summary.Full. The caller holds mu.
+// isFull returns Summary.Full. The caller holds mu.
 func (a *App) isFull(queue string) bool {
 	r := a.room(queue)
 	more := r.Held / fullShare
@@ -75,8 +78,8 @@ func (j Job) costOf(values [][]byte) int {
 // noJob is beyond the ID of every job.
 const noJob = math.MaxUint64
 
-// Refusal returns a command that stands for a refused Put under its idempotency key. It changes nothing, in every
-// release that has queues.
+// Refusal returns a command that records a refused Put under its idempotency key. The command is a Retry of a job that
+// cannot exist, so it changes nothing in every release that has queues.
 func (c Command) Refusal() Command {
 	return Command{Kind: Retry, Queue: c.Queue, ID: noJob, Attempts: c.Attempts, Reason: fmt.Sprintf("%x", sha256.Sum256(c.content()))}
 }

@@ -12,19 +12,22 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// table has the jobs in their keys, and an index of each queue that follows from these keys alone.
-type table struct {
-	keys   kv.Private
-	queues map[string]index    // those with jobs
-	clocks map[stamp.Clock]int // how many jobs have a deadline on each
-	// tracked is the time of trackedKey, or 0 below lock.LevelWorkers.
-	tracked raft.Time
+// jobTable stores the jobs in private keys, and keeps an index of each queue. The indexes follow from the keys alone,
+// so a device that restores a snapshot gets the same indexes as a device that applied the log.
+type jobTable struct {
+	keys kv.Private
+	// queues has an index for each queue that has jobs.
+	queues map[string]queueIndex
+	// clocks counts for each clock the jobs that have a deadline on it and are not set aside.
+	clocks map[stamp.Clock]int
+	// workerRulesSince is the time stored under workerRulesKey, or 0 below lock.LevelWorkers.
+	workerRulesSince raft.Time
 }
 
-func readTable(keys kv.Private) table {
-	t := table{keys: keys, queues: map[string]index{}, clocks: map[stamp.Clock]int{}}
-	tracked, _ := binary.Uvarint(keys.Get(trackedKey))
-	t.tracked = raft.Time(tracked)
+func readJobTable(keys kv.Private) jobTable {
+	t := jobTable{keys: keys, queues: map[string]queueIndex{}, clocks: map[stamp.Clock]int{}}
+	since, _ := binary.Uvarint(keys.Get(workerRulesKey))
+	t.workerRulesSince = raft.Time(since)
 	for key, stored := range keys.From(jobKeys) {
 		if j, ok := decodeJob(key, stored); ok {
 			t.addToIndex(j, keys.Cost(key, stored))
@@ -33,7 +36,7 @@ func readTable(keys kv.Private) table {
 	return t
 }
 
-func (t *table) addToIndex(j Job, cost int) {
+func (t *jobTable) addToIndex(j Job, cost int) {
 	x := t.queues[j.Queue]
 	x.change(j, places.with)
 	t.countClock(j, 1)
@@ -41,8 +44,9 @@ func (t *table) addToIndex(j Job, cost int) {
 	t.queues[j.Queue] = x
 }
 
-// removeFromIndex removes the job that a key has now, if any.
-func (t *table) removeFromIndex(key string) {
+// removeFromIndex removes the job that is stored under a key from its index. It must be called before the key changes,
+// because the stored job says which lists have it.
+func (t *jobTable) removeFromIndex(key string) {
 	stored := t.keys.Get(key)
 	j, there := decodeJob(key, stored)
 	if !there {
@@ -58,7 +62,7 @@ func (t *table) removeFromIndex(key string) {
 	}
 }
 
-func (t *table) countClock(j Job, change int) {
+func (t *jobTable) countClock(j Job, change int) {
 	if j.Within == 0 || j.State == Failed {
 		return
 	}
@@ -70,7 +74,7 @@ func (t *table) countClock(j Job, change int) {
 }
 
 // store adds or replaces a job.
-func (t *table) store(j Job) {
+func (t *jobTable) store(j Job) {
 	key := jobKey(j.Queue, j.ID)
 	stored := j.encode()
 	t.removeFromIndex(key)
@@ -78,9 +82,10 @@ func (t *table) store(j Job) {
 	t.addToIndex(j, t.keys.Cost(key, stored))
 }
 
-// storeOld is store for many old jobs of one queue. One by one, each would move all the newer ones in the index.
-func (t *table) storeOld(queue string, jobs []Job) {
-	apart := table{keys: t.keys, queues: map[string]index{}, clocks: t.clocks}
+// storeOld replaces many old jobs of one queue. Storing them one by one would shift all newer jobs in the index each
+// time.
+func (t *jobTable) storeOld(queue string, jobs []Job) {
+	apart := jobTable{keys: t.keys, queues: map[string]queueIndex{}, clocks: t.clocks}
 	for _, j := range jobs {
 		t.remove(j)
 		apart.store(j)
@@ -90,23 +95,23 @@ func (t *table) storeOld(queue string, jobs []Job) {
 	t.queues[queue] = x
 }
 
-func (t *table) remove(j Job) {
+func (t *jobTable) remove(j Job) {
 	key := jobKey(j.Queue, j.ID)
 	t.removeFromIndex(key)
 	t.keys.Delete(key)
 }
 
-func (t *table) job(queue string, id uint64) (Job, bool) {
+func (t *jobTable) job(queue string, id uint64) (Job, bool) {
 	key := jobKey(queue, id)
 	j, there := decodeJob(key, t.keys.Get(key))
-	if !j.stored {
-		j.Since = t.tracked
+	if !j.hasTerms {
+		j.Since = t.workerRulesSince
 	}
 	return j, there
 }
 
 // at returns the jobs at places of a queue's index.
-func (t *table) at(queue string, ps ...place) []Job {
+func (t *jobTable) at(queue string, ps ...place) []Job {
 	jobs := make([]Job, len(ps))
 	for i, p := range ps {
 		jobs[i], _ = t.job(queue, p.id)
@@ -114,22 +119,22 @@ func (t *table) at(queue string, ps ...place) []Job {
 	return jobs
 }
 
-// inState returns such jobs of all queues.
-func (t *table) inState(s State) (jobs []Job) {
+// inState returns the jobs of all queues that are in a state.
+func (t *jobTable) inState(s State) (jobs []Job) {
 	for _, name := range t.names() {
 		jobs = append(jobs, t.at(name, t.queues[name].byState[s]...)...)
 	}
 	return jobs
 }
 
-// names is sorted, because all devices must take the same steps.
-func (t *table) names() []string { return slices.Sorted(maps.Keys(t.queues)) }
+// names returns the names of the queues with jobs. They are sorted, because all devices must take the same steps.
+func (t *jobTable) names() []string { return slices.Sorted(maps.Keys(t.queues)) }
 
 // heldBy returns the running jobs of a worker, oldest first.
-func (t *table) heldBy(w worker) []Job { return t.at(w.queue, t.queues[w.queue].heldBy(w.token)...) }
+func (t *jobTable) heldBy(w worker) []Job { return t.at(w.queue, t.queues[w.queue].heldBy(w.token)...) }
 
 // runningUnder returns the first job of a lock.
-func (t *table) runningUnder(queue string, token raft.Index) (Job, bool) {
+func (t *jobTable) runningUnder(queue string, token raft.Index) (Job, bool) {
 	id, has := t.queues[queue].runningUnder(token)
 	if !has {
 		return Job{}, false
@@ -137,8 +142,9 @@ func (t *table) runningUnder(queue string, token raft.Index) (Job, bool) {
 	return t.job(queue, id)
 }
 
-// from returns the jobs of a queue from an ID on, oldest first. The loop must not call the table.
-func (t *table) from(queue string, id uint64) iter.Seq[Job] {
+// from iterates over the jobs of a queue from an ID on, in the order of their IDs. The body of the loop must not call
+// the table.
+func (t *jobTable) from(queue string, id uint64) iter.Seq[Job] {
 	return func(yield func(Job) bool) {
 		for key, stored := range t.keys.From(jobKey(queue, id)) {
 			if !strings.HasPrefix(key, queueKeys(queue)) {
@@ -151,14 +157,15 @@ func (t *table) from(queue string, id uint64) iter.Seq[Job] {
 	}
 }
 
-func (t *table) lastID() uint64 {
+func (t *jobTable) lastID() uint64 {
 	id, _ := binary.Uvarint(t.keys.Get(lastIDKey))
 	return id
 }
 
-func (t *table) setLastID(id uint64) { t.keys.Set(lastIDKey, binary.AppendUvarint(nil, id)) }
+func (t *jobTable) setLastID(id uint64) { t.keys.Set(lastIDKey, binary.AppendUvarint(nil, id)) }
 
-func (t *table) setTracked(since raft.Time) {
-	t.tracked = max(since, 1)
-	t.keys.Set(trackedKey, binary.AppendUvarint(nil, uint64(t.tracked)))
+func (t *jobTable) setWorkerRulesSince(since raft.Time) {
+	// The time is at least 1, because 0 means that the rules are not in force.
+	t.workerRulesSince = max(since, 1)
+	t.keys.Set(workerRulesKey, binary.AppendUvarint(nil, uint64(t.workerRulesSince)))
 }
