@@ -30,7 +30,7 @@ var errNoQuorumHeard = fmt.Errorf("this device reaches no quorum: %w", raft.ErrN
 // forwarder carries the jobs of the outbox to the cluster. It belongs to one goroutine.
 type forwarder struct {
 	*queueAPI
-	attempts map[string]outbox.Attempts // for each line
+	planners map[string]outbox.Planner // for each line
 
 	// The cluster has refused all lines at the index refusedAt, and will probably do so until refusedUntil.
 	refusedAt    raft.Index
@@ -42,18 +42,18 @@ func (q *queueAPI) forwardOutbox(ctx context.Context) {
 	f := forwarder{queueAPI: q}
 	for q.outbox != nil && ctx.Err() == nil {
 		retry := time.After(outboxPause) // a round that has waited for a leader needs no further pause
-		lines := q.outbox.State().Lines
-		moved := len(lines) > 0 && !f.isStillRefused() && f.round(ctx, lines)
+		backlogs := q.outbox.State().Backlogs
+		moved := len(backlogs) > 0 && !f.isStillRefused() && f.round(ctx, backlogs)
 		clean := q.outbox.Sweep()
 		if moved {
 			continue
 		}
-		if len(lines) == 0 && clean {
+		if len(backlogs) == 0 && clean {
 			retry = nil
 		}
 		select {
 		case <-retry:
-		case <-q.outbox.Begun:
+		case <-q.outbox.NewBacklog:
 			f.refusedUntil = time.Time{}
 		case <-ctx.Done():
 		}
@@ -66,23 +66,23 @@ func (f *forwarder) isStillRefused() bool {
 }
 
 // round gives each line one proposal, so that none holds up another. It reports whether any has moved.
-func (f *forwarder) round(ctx context.Context, lines []outbox.Line) (moved bool) {
+func (f *forwarder) round(ctx context.Context, backlogs []outbox.Backlog) (moved bool) {
 	reading, cancel := context.WithTimeout(ctx, callTimeout) // the patience of confirm grows with the heartbeat
 	unconfirmed := f.cluster.confirm(reading)                // a plan needs the keys that the cluster has now
 	cancel()
 	f.refusedAt = f.Store.Applied()
 	f.refusedUntil = time.Now().Add(refusedPause)
-	before := f.attempts
-	f.attempts = make(map[string]outbox.Attempts, len(lines))
-	for _, line := range lines {
-		attempts := before[line.Queue]
+	before := f.planners
+	f.planners = make(map[string]outbox.Planner, len(backlogs))
+	for _, backlog := range backlogs {
+		planner := before[backlog.Queue]
 		err := unconfirmed
 		if err == nil {
-			err = f.forward(ctx, line, &attempts)
+			err = f.forward(ctx, backlog, &planner)
 		}
-		f.attempts[line.Queue] = attempts
+		f.planners[backlog.Queue] = planner
 		if err != nil {
-			f.outbox.Stalled(line.Queue, obstacleOf(err))
+			f.outbox.Stalled(backlog.Queue, obstacleOf(err))
 		}
 		if err == nil || unconfirmed != nil || errors.Is(obstacleOf(err), errNoQuorumHeard) {
 			f.refusedUntil = time.Time{}
@@ -102,23 +102,23 @@ func obstacleOf(err error) error {
 }
 
 // forward proposes the first jobs of a line. After nil, the next step may follow at once.
-func (f *forwarder) forward(ctx context.Context, line outbox.Line, attempts *outbox.Attempts) error {
+func (f *forwarder) forward(ctx context.Context, backlog outbox.Backlog, planner *outbox.Planner) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	front, _, err := f.outbox.Read(line.Queue, 0, queue.MaxJobsInPut, min(maxBatchBytes, f.MaxValueBytes))
+	front, _, err := f.outbox.Read(backlog.Queue, 0, queue.MaxJobsInPut, min(maxBatchBytes, f.MaxValueBytes))
 	if len(front) == 0 {
 		return err
 	}
 	f.wantNewestRules(ctx)
-	plan := attempts.Plan(front, f.cluster.knowsKey, f.Locks.State().Level() >= lock.LevelWorkers)
-	result, err := f.proposePlan(ctx, line, plan)
+	plan := planner.Plan(front, f.cluster.knowsKey, f.Locks.State().Level() >= lock.LevelWorkers)
+	result, err := f.proposePlan(ctx, backlog, plan)
 	switch {
-	case err == nil && plan.Batch:
-		f.outbox.Forwarded(line, plan.Jobs[:min(result.Count, uint64(len(plan.Jobs)))])
+	case err == nil && plan.Grouped:
+		f.outbox.Forwarded(backlog, plan.Jobs[:min(result.Count, uint64(len(plan.Jobs)))])
 	case err == nil, failureOf(err).Code == api.CodeJobLost: // it was committed, and a restore has removed it
-		f.outbox.Forwarded(line, plan.Jobs[:1])
+		f.outbox.Forwarded(backlog, plan.Jobs[:1])
 	case isKeyReused(err), result.Outcome != queue.OK:
-		attempts.Refused()
+		planner.Refused()
 		if !plan.Known {
 			return err
 		}
@@ -130,7 +130,7 @@ func (f *forwarder) forward(ctx context.Context, line outbox.Line, attempts *out
 
 // proposePlan has an Outcome in its result only if the cluster has decided. It proposes nothing that is sure to be
 // refused, so jobs that wait for room cost no writes.
-func (f *forwarder) proposePlan(ctx context.Context, line outbox.Line, plan outbox.Proposal) (result queue.Result, err error) {
+func (f *forwarder) proposePlan(ctx context.Context, backlog outbox.Backlog, plan outbox.Proposal) (result queue.Result, err error) {
 	puts, err := putsOf(plan.Jobs)
 	if err != nil {
 		return result, err
@@ -150,11 +150,11 @@ func (f *forwarder) proposePlan(ctx context.Context, line outbox.Line, plan outb
 		puts = puts[:1] // enough to get the first result
 	}
 	fitting := f.Queues.Fitting(puts)
-	if plan.Batch {
-		c = queue.Command{Kind: queue.PutMany, Queue: line.Queue, Jobs: puts[:max(fitting, 1)]}
+	if plan.Grouped {
+		c = queue.Command{Kind: queue.PutMany, Queue: backlog.Queue, Jobs: puts[:max(fitting, 1)]}
 	}
 	propose := func() (err error) {
-		result, err = f.change(ctx, &request{name: line.Queue, key: plan.Key, since: f.keySince()}, c)
+		result, err = f.change(ctx, &request{name: backlog.Queue, key: plan.Key, since: f.keySince()}, c)
 		return err
 	}
 	switch {
@@ -163,7 +163,7 @@ func (f *forwarder) proposePlan(ctx context.Context, line outbox.Line, plan outb
 	case fitting == 0:
 		err = errNoBytes
 	default:
-		err = f.admitJob(ctx, line.User, c, propose)
+		err = f.admitJob(ctx, backlog.User, c, propose)
 	}
 	switch {
 	case errors.Is(err, errNoBytes):

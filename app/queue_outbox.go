@@ -216,7 +216,7 @@ func (q *queueAPI) describeOutbox() (shown api.Outbox) {
 		return shown
 	}
 	state := q.outbox.State()
-	for _, l := range state.Lines {
+	for _, l := range state.Backlogs {
 		line := api.OutboxQueue{Name: l.Queue, Jobs: l.Jobs, Bytes: l.Bytes}
 		if l.Obstacle != nil {
 			line.Obstacle = &api.Obstacle{Code: failureOf(l.Obstacle).Code, Message: l.Obstacle.Error()}

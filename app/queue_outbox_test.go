@@ -94,7 +94,7 @@ func (s *sensor) put(answer string, values ...string) {
 
 func (s *sensor) drain() {
 	for moved := true; moved; {
-		moved = s.forwarder.round(s.t.Context(), s.forwarder.outbox.State().Lines)
+		moved = s.forwarder.round(s.t.Context(), s.forwarder.outbox.State().Backlogs)
 	}
 }
 

@@ -7,24 +7,30 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// leastStart is the lowest number of the first job of a line. All numbers stay below 2^53, because JSON shows them.
+// leastStart is the lowest number that the first job of a backlog can get. All numbers stay below 2^53, because they
+// appear in JSON.
 const leastStart = 1 << 51
 
-// startNumber is random, so that no job of an earlier line of the queue lies within the bounds of a new one.
+// startNumber returns a random number for the first job of a backlog. Free pages may still hold jobs of an earlier
+// backlog of the same queue, and those jobs must not fall within the bounds of the new one.
 func startNumber() uint64 { return leastStart + rand.Uint64N(leastStart) }
 
-// bounds says which jobs of a queue wait. bbolt's pages have no checksum, so nothing else shows that a damaged branch
-// hides jobs, or tells those from the forwarded and dropped ones in free pages.
+// bounds records which jobs of a queue are waiting. Each commit stores the bounds of every backlog that has jobs.
+//
+// bbolt's pages have no checksum. Without the bounds, nothing would show that a damaged branch hides jobs, and a
+// salvage could not tell those jobs from the forwarded and dropped jobs in free pages.
 type bounds struct {
+	// The waiting jobs have the numbers above Gone, up to and including Last.
 	Gone uint64 `cbor:"1,keyasint"`
 	Last uint64 `cbor:"2,keyasint"`
-	Jobs int    `cbor:"3,keyasint"` // a salvaged file has gaps
+	// Jobs is the number of waiting jobs. It cannot be computed from the range, because a salvaged file has gaps.
+	Jobs int `cbor:"3,keyasint"`
 }
 
-func (l Line) bounds() bounds { return bounds{Gone: l.gone, Last: l.last, Jobs: l.Jobs} }
+func (bl Backlog) bounds() bounds { return bounds{Gone: bl.goneUpTo, Last: bl.last, Jobs: bl.Jobs} }
 
-// agree reports whether the jobs that a file has yielded are those that it has recorded.
-func agree(recorded map[string]bounds, found map[string]Line) bool {
+// boundsAgree reports whether each backlog in a file has as many jobs as its bounds have recorded.
+func boundsAgree(recorded map[string]bounds, found map[string]Backlog) bool {
 	for queue, b := range recorded {
 		if found[queue].Jobs != b.Jobs {
 			return false
@@ -33,17 +39,19 @@ func agree(recorded map[string]bounds, found map[string]Line) bool {
 	return true
 }
 
-// covers is false for each line that release 0.6 has begun, because all of those count from 1.
+// covers reports whether a job with this number surely belongs to the backlog. It is false for all jobs of a backlog
+// that release 0.6 has begun. Such backlogs all count from 1, so their jobs cannot be told apart.
 func (b bounds) covers(number uint64) bool {
 	return number >= leastStart && number > b.Gone && number <= b.Last
 }
 
-// writeBounds leaves the bounds of those lines that have jobs.
-func writeBounds(in *bolt.Bucket, lines map[string]Line) error {
-	var ended [][]byte // a cursor may skip a record after a deletion
+// writeBounds stores the bounds of the backlogs that have jobs, and deletes all other bounds.
+func writeBounds(in *bolt.Bucket, backlogs map[string]Backlog) error {
+	// The keys are collected first, because a cursor may skip a record after a deletion.
+	var ended [][]byte
 	c := in.Cursor()
 	for queue, _ := c.First(); queue != nil; queue, _ = c.Next() {
-		if lines[string(queue)].Jobs == 0 {
+		if backlogs[string(queue)].Jobs == 0 {
 			ended = append(ended, bytes.Clone(queue))
 		}
 	}
@@ -52,12 +60,13 @@ func writeBounds(in *bolt.Bucket, lines map[string]Line) error {
 			return err
 		}
 	}
-	for queue, l := range lines {
+	for queue, bl := range backlogs {
 		key := []byte(queue)
-		if stored, _ := decodeBounds(key, in.Get(key)); l.Jobs == 0 || stored == l.bounds() { // an error means no record
+		// Unchanged bounds are not written again. Missing or damaged bounds decode as zero, and so are written.
+		if stored, _ := decodeBounds(key, in.Get(key)); bl.Jobs == 0 || stored == bl.bounds() {
 			continue
 		}
-		if err := put(in, key, l.bounds()); err != nil {
+		if err := put(in, key, bl.bounds()); err != nil {
 			return err
 		}
 	}

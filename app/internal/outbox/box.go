@@ -18,57 +18,72 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// shortLine is the number of puts that the cluster takes within a moment, even one by one.
-const shortLine = 32
+// shortBacklog is the number of puts that the cluster takes within a moment, even one by one.
+const shortBacklog = 32
 
-// Errors of a Box.
 var (
 	ErrFull     = errors.New("this device's outbox has no more room for this queue or this program")
 	ErrCardFull = errors.New("this device's card is full")
-	// ErrFailed is final: nothing more is written until the next Open.
+	// ErrFailed is final: nothing more is written until the next Open, because a retry after a failed flush could
+	// report a false success.
 	ErrFailed    = errors.New("the outbox has failed")
 	ErrKeyReused = errors.New("the idempotency key belongs to another job")
 )
 
 // Box is the outbox of a device. Its methods may be called from any goroutine.
 type Box struct {
-	// Begun is woken when an empty line gets a job.
-	Begun wakeup.Signal
+	// NewBacklog is woken when an empty backlog gets a job.
+	NewBacklog wakeup.Signal
 
-	path   string
-	unread error                   // why Open could not read the file
-	db     atomic.Pointer[bolt.DB] // nil while there is no file
+	path string
+	// openErr is why Open could not read the file, or nil. It never changes afterwards.
+	openErr error
+	// db is nil while there is no file.
+	db atomic.Pointer[bolt.DB]
 
-	writing     sync.Mutex // held during a commit; taken before mu
-	lastReceipt uint64
-	closed      bool
+	// writing is held during a commit, and is taken before mu. It guards the next two fields.
+	writing sync.Mutex
+	// lastKeyNumber is the number of the newest record in the bucket of accepted keys.
+	lastKeyNumber uint64
+	closed        bool
 
-	mu          sync.Mutex // never held during a flush
-	lines       map[string]Line
-	receipts    map[digest]uint32
-	arrivals    []*arrival               // one for each request in flight, at most
-	claims      map[string]chan struct{} // the same
-	moved       chan struct{}            // closed and replaced after each attempt to forward
-	unsweptFrom time.Time                // when the file began to have forwarded jobs
-	failure     error
-	refusal     Refusal
+	// mu guards the fields below. It is never held during a flush, so that a slow card holds up no reader.
+	mu sync.Mutex
+	// backlogs has only durable jobs. A backlog stays until all its jobs are forwarded and have left the file.
+	backlogs map[string]Backlog
+	// acceptedKeys has the Put.Sum for each remembered idempotency key.
+	acceptedKeys map[digest]uint32
+	// pending has the puts that wait for the next commit. There is at most one for each request in flight.
+	pending []*pendingPut
+	// claims has a channel for each claimed key, which its release closes. There is at most one for each request in
+	// flight.
+	claims map[string]chan struct{}
+	// moved is closed and replaced after each attempt to forward.
+	moved chan struct{}
+	// unsweptFrom is since when the file has had forwarded jobs, or zero if it has none.
+	unsweptFrom time.Time
+	// failure is set by the first error of the file other than a full card, and is never cleared.
+	failure error
+	refusal Refusal
 }
 
-// Refusal is the last job that found no room. It ends when its queue gets a job in or out, or the outbox is emptied.
+// Refusal describes the last put that found no room. It is cleared when its queue gets a job in or out, or when the
+// outbox becomes empty.
 type Refusal struct {
 	Queue string
 	Why   error
 }
 
-// Open reads the outbox at path, if there is one. A file that cannot be used shows in State.
+// Open reads the outbox at path, if there is one. Open does not fail, because the agent must run without its outbox
+// too. State reports a file that cannot be used.
 func Open(path string, read Reader) *Box {
 	b := &Box{
-		Begun: wakeup.New(), path: path, moved: make(chan struct{}),
-		lines: map[string]Line{}, receipts: map[digest]uint32{}, claims: map[string]chan struct{}{},
+		NewBacklog: wakeup.New(), path: path, moved: make(chan struct{}),
+		backlogs: map[string]Backlog{}, acceptedKeys: map[digest]uint32{}, claims: map[string]chan struct{}{},
 	}
 	if err := b.load(read); err != nil {
-		clear(b.lines)
-		b.unread = b.fail(err)
+		clear(b.backlogs)
+		b.openErr = b.fail(err)
 	}
 	return b
 }
@@ -83,7 +98,8 @@ func (b *Box) Close() error {
 	}
 	b.closed = true
 	db := b.db.Load()
-	if db == nil || errors.Is(b.State().Failure, errPanicked) { // bbolt may still hold its locks
+	// After a panic bbolt may still hold its locks, and its Close would then wait for ever.
+	if db == nil || errors.Is(b.State().Failure, errPanicked) {
 		return err
 	}
 	return errors.Join(err, db.Close())
@@ -100,25 +116,26 @@ func (b *Box) fail(cause error) error {
 
 // State is what a Box has, and what is wrong with it.
 type State struct {
-	Lines   []Line // those with jobs, by name
-	Refusal Refusal
-	Failure error
+	// Backlogs has the backlogs with jobs, sorted by queue.
+	Backlogs []Backlog
+	Refusal  Refusal
+	Failure  error
 }
 
-// State never waits for a flush.
+// State returns the present state. It never waits for a flush.
 func (b *Box) State() State {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := State{Refusal: b.refusal, Failure: b.failure}
-	for _, name := range slices.Sorted(maps.Keys(b.lines)) {
-		if l := b.lines[name]; l.Jobs > 0 {
-			s.Lines = append(s.Lines, l)
+	for _, name := range slices.Sorted(maps.Keys(b.backlogs)) {
+		if bl := b.backlogs[name]; bl.Jobs > 0 {
+			s.Backlogs = append(s.Backlogs, bl)
 		}
 	}
 	return s
 }
 
-// Damaged returns the path of a damaged file that was set aside, until a person removes it.
+// Damaged returns the path of a damaged file that was set aside, or "". The file stays until a person removes it.
 func (b *Box) Damaged() string {
 	if _, err := os.Lstat(b.path + damagedSuffix); err != nil {
 		return ""
@@ -126,8 +143,9 @@ func (b *Box) Damaged() string {
 	return b.path + damagedSuffix
 }
 
-// Claim waits until no other put with this key is under way. Otherwise one could go to the cluster, and the other
-// into the outbox.
+// Claim waits until no other put with this idempotency key is under way, and then holds the key until release is
+// called. Otherwise one put could go to the cluster while its repetition goes into the outbox, and the job would be
+// stored twice.
 func (b *Box) Claim(ctx context.Context, key string) (release func(), err error) {
 	own := make(chan struct{})
 	for {
@@ -154,58 +172,63 @@ func (b *Box) Claim(ctx context.Context, key string) (release func(), err error)
 	}, nil
 }
 
-// Accepted reports whether Add has stored this put before. The caller has claimed the key.
+// Accepted reports whether Add has stored this put before. It returns ErrKeyReused if the key came with another sum,
+// and an error if the file could not be read, since the answer is then unknown. The caller has claimed the key.
 func (b *Box) Accepted(key string, sum uint32) (bool, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	first, known := b.receipts[digestOf([]byte(key))]
+	first, known := b.acceptedKeys[digestOf([]byte(key))]
 	if known && first != sum {
 		return false, ErrKeyReused
 	}
-	return known, b.unread
+	return known, b.openErr
 }
 
 // Knows reports whether Add has stored any put with this key.
 func (b *Box) Knows(key string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	_, known := b.receipts[digestOf([]byte(key))]
+	_, known := b.acceptedKeys[digestOf([]byte(key))]
 	return known
 }
 
-// AwaitEmpty reports whether a direct put would overtake no job. It waits for a line that is about to end, because a
-// steady producer would otherwise stay in the outbox for ever.
+// AwaitEmpty reports whether the backlog of a queue is empty, so that a direct put would overtake no job. It waits for
+// a short backlog that the cluster is taking right now. Otherwise each put of a steady producer would find the previous
+// one in the outbox, and the producer would never leave the outbox.
 func (b *Box) AwaitEmpty(ctx context.Context, queue string) bool {
 	for {
 		b.mu.Lock()
-		l := b.lines[queue]
+		bl := b.backlogs[queue]
 		moved := b.moved
 		b.mu.Unlock()
-		if l.Jobs == 0 {
+		if bl.Jobs == 0 {
 			return true
 		}
-		if !l.flowing || l.last-l.gone > shortLine {
+		if !bl.flowing || bl.last-bl.goneUpTo > shortBacklog {
 			return false
 		}
 		select {
 		case <-moved:
 		case <-ctx.Done():
+			// The backlog has not drained in time, so the next puts should not wait for it.
 			b.Stalled(queue, nil)
 			return false
 		}
 	}
 }
 
-// Read returns the oldest jobs of a queue after a number, within both limits. The first put may exceed them.
+// Read returns the oldest waiting jobs of a queue whose numbers are above after, within both limits. The first Job is
+// returned even if it exceeds the limits, or it would block its backlog.
 func (b *Box) Read(queue string, after uint64, maxJobs, maxBytes int) (jobs []Job, more bool, err error) {
 	b.mu.Lock()
-	l := b.lines[queue]
+	bl := b.backlogs[queue]
 	b.mu.Unlock()
-	after = max(after, l.gone)
-	if after >= l.last {
+	after = max(after, bl.goneUpTo)
+	if after >= bl.last {
 		return nil, false, nil
 	}
-	last := jobKey(queue, l.last) // a later job may not be durable yet
+	// Jobs beyond the last number in memory are left out, because they may not be durable yet.
+	last := jobKey(queue, bl.last)
 	err = b.view(func(tx *bolt.Tx) error {
 		c := tx.Bucket([]byte(jobsBucket)).Cursor()
 		for k, v := c.Seek(jobKey(queue, after+1)); k != nil && bytes.Compare(k, last) <= 0; k, v = c.Next() {
@@ -228,19 +251,21 @@ func (b *Box) Read(queue string, after uint64, maxJobs, maxBytes int) (jobs []Jo
 	return jobs, more, nil
 }
 
-// Forwarded takes jobs from the front of a line that State has returned. It writes nothing.
-func (b *Box) Forwarded(from Line, jobs []Job) {
-	b.change(from.Queue, func(l *Line) {
-		if !bytes.Equal(l.series, from.series) {
-			return // it was dropped meanwhile, and has begun again
+// Forwarded removes jobs from the front of a backlog that State has returned. It writes nothing: the jobs stay in the
+// file until the next commit.
+func (b *Box) Forwarded(from Backlog, jobs []Job) {
+	b.changeBacklog(from.Queue, func(bl *Backlog) {
+		if !bytes.Equal(bl.series, from.series) {
+			// The backlog was dropped meanwhile, and the jobs that it has now are other ones.
+			return
 		}
 		for _, j := range jobs {
-			l.gone = j.Number
-			l.Jobs -= j.count()
-			l.Bytes -= j.cost()
+			bl.goneUpTo = j.Number
+			bl.Jobs -= j.count()
+			bl.Bytes -= j.cost()
 		}
-		l.Obstacle = nil
-		l.flowing = l.Jobs > 0
+		bl.Obstacle = nil
+		bl.flowing = bl.Jobs > 0
 		if b.unsweptFrom.IsZero() {
 			b.unsweptFrom = time.Now()
 		}
@@ -248,33 +273,33 @@ func (b *Box) Forwarded(from Line, jobs []Job) {
 	b.FoundRoom(from.Queue)
 }
 
-// Stalled notes that the jobs of a queue stay for now.
+// Stalled notes that the jobs of a queue cannot be forwarded now, and why.
 func (b *Box) Stalled(queue string, obstacle error) {
-	b.change(queue, func(l *Line) {
-		l.Obstacle = obstacle
-		l.flowing = false
+	b.changeBacklog(queue, func(bl *Backlog) {
+		bl.Obstacle = obstacle
+		bl.flowing = false
 	})
 }
 
-// FoundRoom ends the Refusal of a queue, or that of any queue if the outbox is empty.
+// FoundRoom clears the Refusal if it is about this queue, or if the outbox is empty.
 func (b *Box) FoundRoom(queue string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, l := range b.lines {
-		if l.Jobs > 0 && b.refusal.Queue != queue {
+	for _, bl := range b.backlogs {
+		if bl.Jobs > 0 && b.refusal.Queue != queue {
 			return
 		}
 	}
 	b.refusal = Refusal{}
 }
 
-// change calls do under mu, if the queue has a line.
-func (b *Box) change(queue string, do func(*Line)) {
+// changeBacklog calls do under mu if the queue has a backlog, and wakes the callers of AwaitEmpty.
+func (b *Box) changeBacklog(queue string, do func(*Backlog)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if l, exists := b.lines[queue]; exists {
-		do(&l)
-		b.lines[queue] = l
+	if bl, exists := b.backlogs[queue]; exists {
+		do(&bl)
+		b.backlogs[queue] = bl
 	}
 	close(b.moved)
 	b.moved = make(chan struct{})

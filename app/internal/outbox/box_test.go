@@ -51,10 +51,10 @@ func jobsOf(t *testing.T, b *Box) []Job {
 	return jobs
 }
 
-// addMany needs one commit.
+// addMany adds n jobs in one commit.
 func addMany(t *testing.T, b *Box, n int) {
 	for i := range n - 1 {
-		b.arrivals = append(b.arrivals, &arrival{Put: putOf(fmt.Sprint("reading ", i))})
+		b.pending = append(b.pending, &pendingPut{Put: putOf(fmt.Sprint("reading ", i))})
 	}
 	must(t, b.Add(putOf("the last")))
 }
@@ -63,9 +63,9 @@ func TestRecordFormat(t *testing.T) {
 	t.Parallel()
 	job, err := encode(jobKey("q", 7), Job{Command: []byte("c"), Series: []byte("s"), Key: []byte("k"), Proposed: true})
 	must(t, err)
-	key, err := encode(numberKey(7), receipt{digestOf([]byte("k")), 9})
+	key, err := encode(numberKey(7), acceptedKey{digestOf([]byte("k")), 9})
 	must(t, err)
-	plan := new(Attempts).Plan([]Job{{Series: []byte("s"), Number: 26}}, func(string) bool { return false }, true)
+	plan := new(Planner).Plan([]Job{{Series: []byte("s"), Number: 26}}, func(string) bool { return false }, true)
 	const want = "01a401416302417303416b04f55de30b68 01a201508254c329a92850f6d539dd376f4816ee0209bfd90b6c outbox/73/1a/0+"
 	if got := fmt.Sprintf("%x %x %s", job, key, plan.Key); got != want {
 		t.Errorf("got %s", got)
@@ -89,9 +89,9 @@ func TestPutsBesideForwardingKeepTheirOrder(t *testing.T) {
 	next := make([]byte, producers)
 	names := map[string]bool{}
 	for slices.Min(next) < each {
-		lines := b.State().Lines
-		if len(lines) == 0 {
-			<-b.Begun
+		backlogs := b.State().Backlogs
+		if len(backlogs) == 0 {
+			<-b.NewBacklog
 			continue
 		}
 		jobs := jobsOf(t, b)
@@ -102,11 +102,11 @@ func TestPutsBesideForwardingKeepTheirOrder(t *testing.T) {
 			next[j.Command[0]]++
 			names[j.name()] = true
 		}
-		b.Forwarded(lines[0], jobs)
+		b.Forwarded(backlogs[0], jobs)
 		b.Sweep()
 	}
 	puts.Wait()
-	if left := open(t, contentOf(t, b)).State().Lines; len(left) > 0 {
+	if left := open(t, contentOf(t, b)).State().Backlogs; len(left) > 0 {
 		t.Errorf("the file still has %+v", left)
 	}
 }
@@ -116,12 +116,12 @@ func TestSteadyProducerLeavesTheOutbox(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := open(t, nil)
 		addMany(t, b, 2)
-		line := b.State().Lines[0]
-		b.Forwarded(line, jobsOf(t, b)[:1])
+		backlog := b.State().Backlogs[0]
+		b.Forwarded(backlog, jobsOf(t, b)[:1])
 		direct := make(chan bool)
 		go func() { direct <- b.AwaitEmpty(t.Context(), "q") }()
 		synctest.Wait()
-		b.Forwarded(line, jobsOf(t, b))
+		b.Forwarded(backlog, jobsOf(t, b))
 		if !<-direct {
 			t.Error("the put did not wait for the last job")
 		}
@@ -130,20 +130,21 @@ func TestSteadyProducerLeavesTheOutbox(t *testing.T) {
 
 func TestGreedyQueuesLeaveRoom(t *testing.T) {
 	t.Parallel()
-	lines := map[string]Line{}
+	backlogs := map[string]Backlog{}
 	greedy := []string{"greedy"}
 	for i := range 300 {
 		for _, size := range []int{60_000, 1000, 1} {
 			j := Job{Queue: fmt.Sprint("q", i), Command: make([]byte, size), Number: 1}
-			for admits(lines, &Put{Job: j, User: greedy}) {
-				lines[j.Queue] = lineOf(lines, j.Queue, greedy).with(j)
+			for admits(backlogs, &Put{Job: j, User: greedy}) {
+				backlogs[j.Queue] = backlogOf(backlogs, j.Queue, greedy).with(j)
 			}
 		}
 	}
-	if lines["q0"].Bytes > MaxBytes/2 || lines["q1"].Bytes < MaxBytes/5 {
-		t.Errorf("the first two queues have %d and %d bytes", lines["q0"].Bytes, lines["q1"].Bytes)
+	// Each queue takes half of what is left. The second gets about a quarter, of which a fifth is a safe lower bound.
+	if backlogs["q0"].Bytes > MaxBytes/2 || backlogs["q1"].Bytes < MaxBytes/5 {
+		t.Errorf("the first two queues have %d and %d bytes", backlogs["q0"].Bytes, backlogs["q1"].Bytes)
 	}
-	if !admits(lines, &Put{Job: Job{Queue: "alarm", Command: make([]byte, 50)}, User: []string{"small"}}) {
+	if !admits(backlogs, &Put{Job: Job{Queue: "alarm", Command: make([]byte, 50)}, User: []string{"small"}}) {
 		t.Error("a small user finds no room")
 	}
 }
@@ -151,6 +152,7 @@ func TestGreedyQueuesLeaveRoom(t *testing.T) {
 func TestRefusalShowsUntilTheQueueMoves(t *testing.T) {
 	t.Parallel()
 	b := open(t, nil)
+	// With its overhead, this job is just beyond the half that one queue may take.
 	err := b.Add(Put{Job: Job{Queue: "q", Command: make([]byte, MaxBytes/2)}})
 	if !errors.Is(err, ErrFull) || b.State().Refusal.Queue != "q" {
 		t.Errorf("%v, %+v", err, b.State())
@@ -162,26 +164,28 @@ func TestRefusalShowsUntilTheQueueMoves(t *testing.T) {
 func TestRefusalEndsWithTheLastJob(t *testing.T) {
 	t.Parallel()
 	b := open(t, nil)
-	for _, empty := range []func(){
-		func() { b.Forwarded(b.State().Lines[0], jobsOf(t, b)) },
-		func() { _, err := b.Drop("q"); must(t, err) },
+	for name, empty := range map[string]func(){
+		"forwarded": func() { b.Forwarded(b.State().Backlogs[0], jobsOf(t, b)) },
+		"dropped":   func() { _, err := b.Drop("q"); must(t, err) },
 	} {
 		must(t, b.Add(putOf("short")))
 		if err := b.Add(Put{Job: Job{Queue: "other", Command: make([]byte, MaxBytes/2)}}); !errors.Is(err, ErrFull) {
 			t.Fatal(err)
 		}
 		empty()
-		must(t, b.State().Refusal.Why)
+		if why := b.State().Refusal.Why; why != nil {
+			t.Errorf("the last job is %s, but the refusal stays: %v", name, why)
+		}
 	}
 }
 
-func TestOldestReceiptMakesWay(t *testing.T) {
+func TestOldestAcceptedKeyIsForgotten(t *testing.T) {
 	t.Parallel()
 	b := open(t, nil)
-	addMany(t, b, maxReceipts+1)
+	addMany(t, b, maxAcceptedKeys+1)
 	for _, b := range []*Box{b, open(t, contentOf(t, b))} {
-		if known, _ := b.Accepted("reading 0", 0); known || len(b.receipts) != maxReceipts {
-			t.Errorf("%d receipts; the first is known: %v", len(b.receipts), known)
+		if known, _ := b.Accepted("reading 0", 0); known || len(b.acceptedKeys) != maxAcceptedKeys {
+			t.Errorf("%d accepted keys; the first is known: %v", len(b.acceptedKeys), known)
 		}
 	}
 }
@@ -251,7 +255,7 @@ func TestADamagedPageCostsOnlyItsJobs(t *testing.T) {
 		if i >= small {
 			p.Command = bytes.Repeat(p.Command, pageSize/len(text))
 		}
-		whole.arrivals = append(whole.arrivals, &arrival{Put: p})
+		whole.pending = append(whole.pending, &pendingPut{Put: p})
 	}
 	must(t, whole.Add(putOf("the last")))
 	must(t, whole.Add(putOf("the newest commit")))
@@ -303,6 +307,7 @@ func TestADamagedPageCostsOnlyItsJobs(t *testing.T) {
 			t.Errorf("page %d (%s): %d jobs are lost without a report", id, kind, lost)
 		}
 	}
+	// The five kinds are meta, root, branch, leaf and overflow.
 	if len(seen) != 5 {
 		t.Errorf("the file lacks a kind of page: %v", seen)
 	}
@@ -319,6 +324,7 @@ func TestACutOffFileKeepsTheJobsBeforeTheCut(t *testing.T) {
 	kinds := pagesInUse(t, whole)
 	last := slices.Max(slices.Collect(maps.Keys(kinds)))
 	b := open(t, contentOf(t, whole)[:last*pageSize])
+	// The cut costs only the last leaf, which holds far fewer than 50 of the 200 small jobs.
 	if got := len(jobsOf(t, b)); got < 150 || b.Damaged() == "" {
 		t.Errorf("without the last page (%s), %d jobs are left beside %q", kinds[last], got, b.Damaged())
 	}

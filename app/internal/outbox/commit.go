@@ -9,18 +9,22 @@ import (
 )
 
 const (
-	// sweepJobs bounds the memory of the transaction that removes forwarded jobs.
+	// sweepJobs is the number of forwarded jobs at which a sweep is due. It bounds the memory of that transaction.
 	sweepJobs = 4096
-	// sweepDelay is far less than the time in which a cluster forgets the idempotency key of a forwarded job.
+	// sweepDelay is how long a forwarded job may stay in the file. It is far less than the time in which a cluster
+	// forgets an idempotency key, after which a restart would forward the job a second time.
 	sweepDelay = 10 * time.Second
 )
 
 // Put is a job with what is known of its caller.
 type Put struct {
 	Job
-	Later []Job // of the same queue; they are kept with Job or not at all
-	User  []string
-	// Repeatable means that the caller knows Job.Key, and has claimed it. Sum then tells this put from others.
+	// Later has further jobs of the same queue. They are stored together with Job, or not at all.
+	Later []Job
+	// User names the caller, and then the groups around it, as in fair.Claim.
+	User []string
+	// Repeatable means that the caller has chosen Job.Key, and may repeat the put with it. The outbox then remembers
+	// the key with Sum, which is a checksum that tells this put from a different put under the same key.
 	Repeatable bool
 	Sum        uint32
 }
@@ -33,32 +37,33 @@ func (p *Put) jobs() []*Job {
 	return all
 }
 
-// addTo appends the jobs, which have their numbers, to their line.
-func (p *Put) addTo(l Line) Line {
+// addTo returns the backlog with the jobs of the put appended. The jobs already have their numbers.
+func (p *Put) addTo(bl Backlog) Backlog {
 	for _, j := range p.jobs() {
-		l = l.with(*j)
+		bl = bl.with(*j)
 	}
-	return l
+	return bl
 }
 
-// arrival is a Put on its way to the card. The holder of Box.writing sets err.
-type arrival struct {
+// pendingPut is a Put on its way to the card. The holder of Box.writing sets done and err.
+type pendingPut struct {
 	Put
 	done bool
 	err  error
 }
 
-// Add returns when the job is durable. Puts that arrive during a commit share the next one.
+// Add stores a put, and returns when it is durable. Puts that arrive during a commit share the next commit.
 func (b *Box) Add(p Put) error {
-	own := &arrival{Put: p}
+	own := &pendingPut{Put: p}
 	b.mu.Lock()
-	b.arrivals = append(b.arrivals, own)
+	b.pending = append(b.pending, own)
 	b.mu.Unlock()
 
 	b.writing.Lock()
 	defer b.writing.Unlock()
+	// The previous holder of writing may have stored this put together with its own.
 	if !own.done {
-		b.store(b.admitArrivals())
+		b.store(b.admitPending())
 	}
 	if own.err == nil {
 		b.FoundRoom(p.Queue)
@@ -66,94 +71,99 @@ func (b *Box) Add(p Put) error {
 	return own.err
 }
 
-// admitArrivals numbers the jobs that find room. The caller holds writing.
-func (b *Box) admitArrivals() (admitted []*arrival) {
+// admitPending numbers the jobs of the pending puts that find room, and refuses the other puts. The caller holds
+// writing.
+func (b *Box) admitPending() (admitted []*pendingPut) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	lines := maps.Clone(b.lines)
-	for _, a := range b.arrivals {
-		a.done = true
-		if !admits(lines, &a.Put) {
-			a.err = ErrFull
-			b.refusal = Refusal{a.Queue, a.err}
+	// The work is done on a copy, because readers must not see jobs that are not durable.
+	backlogs := maps.Clone(b.backlogs)
+	for _, p := range b.pending {
+		p.done = true
+		if !admits(backlogs, &p.Put) {
+			p.err = ErrFull
+			b.refusal = Refusal{p.Queue, p.err}
 			continue
 		}
-		l := lineOf(lines, a.Queue, a.User)
-		first := l.nextNumber()
-		for i, j := range a.jobs() {
-			j.Series = l.series
+		bl := backlogOf(backlogs, p.Queue, p.User)
+		first := bl.nextNumber()
+		for i, j := range p.jobs() {
+			j.Series = bl.series
 			j.Number = first + uint64(i)
 		}
-		lines[a.Queue] = a.addTo(l)
-		admitted = append(admitted, a)
+		backlogs[p.Queue] = p.addTo(bl)
+		admitted = append(admitted, p)
 	}
-	b.arrivals = nil
+	b.pending = nil
 	return admitted
 }
 
-// store is for a caller that holds writing.
-func (b *Box) store(admitted []*arrival) {
+// store commits the admitted puts, and only then adds them to the state in memory. The caller holds writing.
+func (b *Box) store(admitted []*pendingPut) {
 	if len(admitted) == 0 {
 		return
 	}
 	var forgotten []digest
-	err := b.commit(func(in buckets, lines map[string]Line) (err error) {
-		for _, a := range admitted {
-			lines[a.Queue] = a.addTo(lineOf(lines, a.Queue, a.User))
+	err := b.commit(func(in buckets, backlogs map[string]Backlog) (err error) {
+		for _, p := range admitted {
+			backlogs[p.Queue] = p.addTo(backlogOf(backlogs, p.Queue, p.User))
 		}
-		forgotten, err = writeJobs(in, admitted, b.lastReceipt)
+		forgotten, err = writeJobs(in, admitted, b.lastKeyNumber)
 		return err
 	})
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if err != nil {
-		for _, a := range admitted {
-			a.err = err
+		for _, p := range admitted {
+			p.err = err
 		}
 		if b.failure == nil {
 			b.refusal = Refusal{admitted[0].Queue, err}
 		}
 		return
 	}
-	for _, a := range admitted {
-		l := lineOf(b.lines, a.Queue, a.User)
-		if l.Jobs == 0 {
-			l.series = a.Series
-			b.Begun.Wake()
+	for _, p := range admitted {
+		bl := backlogOf(b.backlogs, p.Queue, p.User)
+		if bl.Jobs == 0 {
+			// backlogOf may have drawn a different series than the one that is now stored in the jobs.
+			bl.series = p.Series
+			b.NewBacklog.Wake()
 		}
-		b.lines[a.Queue] = a.addTo(l)
-		if a.Repeatable {
-			b.receipts[digestOf(a.Key)] = a.Sum
-			b.lastReceipt++
+		b.backlogs[p.Queue] = p.addTo(bl)
+		if p.Repeatable {
+			b.acceptedKeys[digestOf(p.Key)] = p.Sum
+			b.lastKeyNumber++
 		}
 	}
 	for _, key := range forgotten {
-		delete(b.receipts, key)
+		delete(b.acceptedKeys, key)
 	}
 }
 
-// writeJobs returns the keys whose receipts have made way.
-func writeJobs(in buckets, jobs []*arrival, lastReceipt uint64) (forgotten []digest, err error) {
+// writeJobs writes the jobs of the puts, and the keys of the repeatable ones. It returns the old keys that it has
+// deleted to stay within maxAcceptedKeys.
+func writeJobs(in buckets, puts []*pendingPut, lastKeyNumber uint64) (forgotten []digest, err error) {
 	keys := in[keysBucket]
-	for _, a := range jobs {
-		for _, j := range a.jobs() {
+	for _, p := range puts {
+		for _, j := range p.jobs() {
 			if err := put(in[jobsBucket], jobKey(j.Queue, j.Number), *j); err != nil {
 				return nil, err
 			}
 		}
-		if !a.Repeatable {
+		if !p.Repeatable {
 			continue
 		}
-		lastReceipt++
-		if err := put(keys, numberKey(lastReceipt), receipt{digestOf(a.Key), a.Sum}); err != nil {
+		lastKeyNumber++
+		if err := put(keys, numberKey(lastKeyNumber), acceptedKey{digestOf(p.Key), p.Sum}); err != nil {
 			return nil, err
 		}
-		if lastReceipt <= maxReceipts {
+		if lastKeyNumber <= maxAcceptedKeys {
 			continue
 		}
-		oldest := numberKey(lastReceipt - maxReceipts)
-		var r receipt
-		if decode(oldest, keys.Get(oldest), &r) == nil { // a salvaged file has gaps
+		oldest := numberKey(lastKeyNumber - maxAcceptedKeys)
+		var r acceptedKey
+		// The oldest record may be missing, because a salvaged file has gaps.
+		if decode(oldest, keys.Get(oldest), &r) == nil {
 			forgotten = append(forgotten, r.Key)
 		}
 		if err := keys.Delete(oldest); err != nil {
@@ -163,11 +173,11 @@ func writeJobs(in buckets, jobs []*arrival, lastReceipt uint64) (forgotten []dig
 	return forgotten, nil
 }
 
-// commit makes a change durable, which may be nil, and also removes the forwarded jobs. The change is made to the
-// buckets, and to a copy of the lines. The caller holds writing.
-func (b *Box) commit(change func(buckets, map[string]Line) error) error {
+// commit makes a change durable, and removes the forwarded jobs from the file in the same transaction. change may be
+// nil. It gets the buckets, and a copy of the backlogs from which the new bounds are written. The caller holds writing.
+func (b *Box) commit(change func(buckets, map[string]Backlog) error) error {
 	b.mu.Lock()
-	lines := maps.Clone(b.lines)
+	backlogs := maps.Clone(b.backlogs)
 	err := b.failure
 	b.mu.Unlock()
 	switch {
@@ -177,18 +187,18 @@ func (b *Box) commit(change func(buckets, map[string]Line) error) error {
 		return raft.ErrStopped
 	}
 	write := func(in buckets) error {
-		for _, l := range lines {
-			if err := removeJobs(in, l.Queue, l.swept, l.gone); err != nil {
+		for _, bl := range backlogs {
+			if err := removeJobs(in, bl.Queue, bl.sweptUpTo, bl.goneUpTo); err != nil {
 				return err
 			}
 		}
-		after := maps.Clone(lines)
+		after := maps.Clone(backlogs)
 		if change != nil {
 			if err := change(in, after); err != nil {
 				return err
 			}
 		}
-		return writeBounds(in[linesBucket], after)
+		return writeBounds(in[boundsBucket], after)
 	}
 	if db := b.db.Load(); db != nil {
 		err = update(db, write)
@@ -197,26 +207,28 @@ func (b *Box) commit(change func(buckets, map[string]Line) error) error {
 	}
 	switch {
 	case isCardFull(err):
+		// bbolt has rolled back, so the file is sound and a later commit may succeed.
 		return ErrCardFull
 	case err != nil:
 		return b.fail(err)
 	}
-	b.noteSwept(lines)
+	b.noteSwept(backlogs)
 	return nil
 }
 
-// placesOf returns the keys of the jobs in a range of numbers, where a salvaged file has gaps of any width.
-func placesOf(in buckets, queue string, after, last uint64) (places [][]byte) {
+// jobKeysBetween returns the keys of the stored jobs whose numbers are above after, up to last. It walks the file and
+// not the numbers, because a salvaged file can have gaps of any width.
+func jobKeysBetween(in buckets, queue string, after, last uint64) (keys [][]byte) {
 	end := jobKey(queue, last)
 	c := in[jobsBucket].Cursor()
 	for at, _ := c.Seek(jobKey(queue, after+1)); at != nil && bytes.Compare(at, end) <= 0; at, _ = c.Next() {
-		places = append(places, bytes.Clone(at))
+		keys = append(keys, bytes.Clone(at))
 	}
-	return places
+	return keys
 }
 
 func removeJobs(in buckets, queue string, after, last uint64) error {
-	for _, at := range placesOf(in, queue, after, last) {
+	for _, at := range jobKeysBetween(in, queue, after, last) {
 		if err := in[jobsBucket].Delete(at); err != nil {
 			return err
 		}
@@ -224,31 +236,33 @@ func removeJobs(in buckets, queue string, after, last uint64) error {
 	return nil
 }
 
-// noteSwept gets the lines as they were before the commit.
-func (b *Box) noteSwept(before map[string]Line) {
+// noteSwept notes which forwarded jobs a commit has removed from the file. before has the backlogs as the commit saw
+// them. Jobs that were forwarded during the commit are still in the file.
+func (b *Box) noteSwept(before map[string]Backlog) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.unsweptFrom = time.Time{}
-	for name, l := range b.lines {
-		l.swept = before[name].gone
-		b.lines[name] = l
+	for name, bl := range b.backlogs {
+		bl.sweptUpTo = before[name].goneUpTo
+		b.backlogs[name] = bl
 		switch {
-		case l.swept == l.last:
-			delete(b.lines, name)
-		case l.swept < l.gone:
+		case bl.sweptUpTo == bl.last:
+			delete(b.backlogs, name)
+		case bl.sweptUpTo < bl.goneUpTo:
 			b.unsweptFrom = time.Now()
 		}
 	}
 }
 
-// unswept counts the forwarded jobs in the file, and tells whether they are worth a commit of their own.
+// unswept counts the forwarded jobs that are still in the file, and reports whether they are worth a commit of their
+// own. They are if there are many, if they have stayed for sweepDelay, or if no job is waiting.
 func (b *Box) unswept() (jobs uint64, due bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	waiting := 0
-	for _, l := range b.lines {
-		jobs += l.gone - l.swept
-		waiting += l.Jobs
+	for _, bl := range b.backlogs {
+		jobs += bl.goneUpTo - bl.sweptUpTo
+		waiting += bl.Jobs
 	}
 	if jobs == 0 || b.failure != nil {
 		return 0, false
@@ -257,7 +271,8 @@ func (b *Box) unswept() (jobs uint64, due bool) {
 	return jobs, overdue || waiting == 0
 }
 
-// Sweep removes the forwarded jobs from the file, unless that can wait for a later commit. It reports whether none is left.
+// Sweep removes the forwarded jobs from the file, unless that can wait for a later commit. It reports whether nothing
+// is left to sweep.
 func (b *Box) Sweep() (clean bool) {
 	if jobs, due := b.unswept(); !due {
 		return jobs == 0
@@ -267,45 +282,48 @@ func (b *Box) Sweep() (clean bool) {
 	if jobs, _ := b.unswept(); jobs == 0 {
 		return true
 	}
-	return b.commit(nil) == nil // State shows a failure, and a full card may have room later
+	// The error is not returned: State shows a failure, and a full card may have room later.
+	return b.commit(nil) == nil
 }
 
-// Drop removes all jobs of a queue with their receipts, and returns their number.
+// Drop removes all jobs of a queue, and returns their number. It also forgets their idempotency keys, because a
+// repeated put would otherwise be confirmed although its job is gone.
 func (b *Box) Drop(queue string) (int, error) {
 	b.writing.Lock()
 	defer b.writing.Unlock()
 	b.mu.Lock()
-	l := b.lines[queue]
+	bl := b.backlogs[queue]
 	b.mu.Unlock()
-	if l.Jobs == 0 {
+	if bl.Jobs == 0 {
 		b.FoundRoom(queue)
-		return 0, b.unread
+		return 0, b.openErr
 	}
 	var keys map[digest]bool
-	err := b.commit(func(in buckets, lines map[string]Line) error {
-		delete(lines, queue)
-		keys = keysOf(in, l)
-		if err := removeReceipts(in, keys); err != nil {
+	err := b.commit(func(in buckets, backlogs map[string]Backlog) error {
+		delete(backlogs, queue)
+		keys = idempotencyKeysOf(in, bl)
+		if err := removeAcceptedKeys(in, keys); err != nil {
 			return err
 		}
-		return removeJobs(in, queue, l.gone, l.last)
+		return removeJobs(in, queue, bl.goneUpTo, bl.last)
 	})
 	if err != nil {
 		return 0, err
 	}
-	defer b.FoundRoom(queue) // once the line is gone
+	// FoundRoom must run after the backlog is gone, and after mu is unlocked.
+	defer b.FoundRoom(queue)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	maps.DeleteFunc(b.receipts, func(key digest, _ uint32) bool { return keys[key] })
-	dropped := b.lines[queue].Jobs
-	delete(b.lines, queue)
+	maps.DeleteFunc(b.acceptedKeys, func(key digest, _ uint32) bool { return keys[key] })
+	dropped := b.backlogs[queue].Jobs
+	delete(b.backlogs, queue)
 	return dropped, nil
 }
 
-// keysOf returns the idempotency keys of the jobs that wait in a line.
-func keysOf(in buckets, l Line) map[digest]bool {
+// idempotencyKeysOf returns the idempotency keys of the jobs that wait in a backlog.
+func idempotencyKeysOf(in buckets, bl Backlog) map[digest]bool {
 	keys := map[digest]bool{}
-	for _, at := range placesOf(in, l.Queue, l.gone, l.last) {
+	for _, at := range jobKeysBetween(in, bl.Queue, bl.goneUpTo, bl.last) {
 		if j, err := decodeJob(at, in[jobsBucket].Get(at)); err == nil {
 			keys[digestOf(j.Key)] = true
 		}
@@ -313,16 +331,17 @@ func keysOf(in buckets, l Line) map[digest]bool {
 	return keys
 }
 
-func removeReceipts(in buckets, keys map[digest]bool) error {
-	var places [][]byte // a cursor may skip a record after a deletion
+func removeAcceptedKeys(in buckets, keys map[digest]bool) error {
+	// The keys are collected first, because a cursor may skip a record after a deletion.
+	var recordKeys [][]byte
 	c := in[keysBucket].Cursor()
 	for at, value := c.First(); at != nil; at, value = c.Next() {
-		var r receipt
+		var r acceptedKey
 		if decode(at, value, &r) == nil && keys[r.Key] {
-			places = append(places, bytes.Clone(at))
+			recordKeys = append(recordKeys, bytes.Clone(at))
 		}
 	}
-	for _, at := range places {
+	for _, at := range recordKeys {
 		if err := in[keysBucket].Delete(at); err != nil {
 			return err
 		}

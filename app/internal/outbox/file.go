@@ -21,9 +21,9 @@ const (
 	damagedSuffix = ".damaged"
 	newSuffix     = ".new"
 	pageSize      = 4096
-	// lockTimeout limits the wait for a foreign tool that has opened the file.
+	// lockTimeout limits the wait for another program that has opened the file.
 	lockTimeout = 500 * time.Millisecond
-	// fillPercent suits buckets that grow at their ends.
+	// fillPercent packs the pages tightly, because the buckets grow only at their ends.
 	fillPercent = 0.9
 )
 
@@ -41,7 +41,7 @@ type Reader struct {
 }
 
 func openBolt(path string) (db *bolt.DB, err error) {
-	err = guard(func() error {
+	err = recoverBolt(func() error {
 		// The fdatasync of a commit also makes a new size durable, so growth needs no flush of its own.
 		db, err = bolt.Open(path, 0o600, &bolt.Options{Timeout: lockTimeout, PageSize: pageSize, NoFreelistSync: true, NoGrowSync: true})
 		return err
@@ -49,8 +49,8 @@ func openBolt(path string) (db *bolt.DB, err error) {
 	return db, err
 }
 
-// guard turns a panic of bbolt, or a fault in its memory map, into an error.
-func guard(f func() error) (err error) {
+// recoverBolt calls f, and turns a panic of bbolt or a fault in its memory map into an error.
+func recoverBolt(f func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if p := recover(); p != nil {
@@ -60,14 +60,14 @@ func guard(f func() error) (err error) {
 	return f()
 }
 
-// buckets are those of a transaction that writes.
+// buckets has the buckets of a transaction that writes, by name.
 type buckets map[string]*bolt.Bucket
 
 func update(db *bolt.DB, change func(buckets) error) error {
-	return guard(func() error {
+	return recoverBolt(func() error {
 		return db.Update(func(tx *bolt.Tx) error {
 			all := buckets{}
-			for _, name := range []string{jobsBucket, keysBucket, linesBucket} {
+			for _, name := range []string{jobsBucket, keysBucket, boundsBucket} {
 				b, err := tx.CreateBucketIfNotExists([]byte(name))
 				if err != nil {
 					return err
@@ -88,7 +88,8 @@ func put(b *bolt.Bucket, key []byte, v any) error {
 	return b.Put(key, value)
 }
 
-// isCardFull reports whether a write found no room. bbolt has then rolled back. A failed flush is no such error.
+// isCardFull reports whether a write has failed for lack of space. A failed flush does not count, whatever its cause,
+// because nobody knows what it has left on the card.
 func isCardFull(err error) bool {
 	failed, ok := errors.AsType[*fs.PathError](err)
 	if !ok || failed.Op == "sync" {
@@ -97,7 +98,7 @@ func isCardFull(err error) bool {
 	return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT)
 }
 
-// build makes a database beside path, so that a power cut leaves no half-made file there.
+// build makes a database under a temporary name beside path, so that a power cut leaves no half-made file at path.
 func build(path string, fill func(buckets) error) error {
 	if err := os.RemoveAll(path + newSuffix); err != nil {
 		return err
@@ -121,6 +122,7 @@ func (b *Box) create(fill func(buckets) error) error {
 	return b.attach()
 }
 
+// attach opens the file at path. It flushes the folder first, because a job is not durable until the file's name is.
 func (b *Box) attach() error {
 	if err := smallfile.SyncDir(filepath.Dir(b.path)); err != nil {
 		return err
@@ -133,17 +135,18 @@ func (b *Box) attach() error {
 // load reads the file, if there is one. Only Open calls it.
 func (b *Box) load(read Reader) error {
 	var recorded map[string]bounds
-	count := func(f io.ReaderAt, size int64) (err error) {
+	scanFile := func(f io.ReaderAt, size int64) (err error) {
 		recorded, err = b.scan(read, f, size, func(_, _, _ []byte) {})
 		return err
 	}
-	err := b.withFile(count)
+	err := b.withFile(scanFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if errors.Is(err, errDamaged) {
 		if err = b.salvage(read); err == nil {
-			err = b.withFile(count) // the records of a damaged file come in any order
+			// The new file is read again, because the records of a damaged file come in any order.
+			err = b.withFile(scanFile)
 		}
 	}
 	if err != nil {
@@ -152,21 +155,24 @@ func (b *Box) load(read Reader) error {
 	if err := b.attach(); err != nil {
 		return err
 	}
-	if len(recorded) < len(b.lines) { // each commit writes the bounds
-		_ = b.commit(nil) // State shows a failure, and a full card may have room later
+	// Some bounds are missing, and any commit writes them.
+	if len(recorded) < len(b.backlogs) {
+		// The error is not returned: State shows a failure, and a full card may have room later.
+		_ = b.commit(nil)
 	}
 	return nil
 }
 
-// withFile passes the file to use, as it is on the card.
+// withFile calls use with the file as it is on the card.
 func (b *Box) withFile(use func(f io.ReaderAt, size int64) error) error {
 	f, err := os.OpenFile(b.path, os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	// After a crash or a failed flush, the page cache may show a commit that the card lacks.
-	_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) // not every file system supports it
+	// After a crash or a failed flush, the page cache may show a commit that the card lacks. The error of Fadvise is
+	// ignored, because not every file system supports the call.
+	_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
 	if err := f.Sync(); err != nil {
 		return err
 	}
@@ -177,17 +183,18 @@ func (b *Box) withFile(use func(f io.ReaderAt, size int64) error) error {
 	return use(f, info.Size())
 }
 
-// scan counts each intact job and receipt, and passes it to keep. It returns the bounds by queue, also with errDamaged.
+// scan rebuilds the state in memory from the intact jobs and accepted keys of a file, and passes each of those records
+// to keep. It returns the recorded bounds by queue, also together with errDamaged.
 func (b *Box) scan(read Reader, f io.ReaderAt, size int64, keep func(bucket, key, value []byte)) (map[string]bounds, error) {
-	clear(b.lines)
-	clear(b.receipts)
+	clear(b.backlogs)
+	clear(b.acceptedKeys)
 	recorded := map[string]bounds{}
 	var bad error
 	err := read.Walk(f, size, func(bucket, key, value []byte) {
 		var err error
-		if string(bucket) == linesBucket {
+		if string(bucket) == boundsBucket {
 			recorded[string(key)], err = decodeBounds(key, value)
-		} else if err = b.count(string(bucket), key, value); err == nil {
+		} else if err = b.loadRecord(string(bucket), key, value); err == nil {
 			keep(bucket, key, value)
 		}
 		if err != nil && !errors.Is(bad, errVersion) {
@@ -195,34 +202,36 @@ func (b *Box) scan(read Reader, f io.ReaderAt, size int64, keep func(bucket, key
 		}
 	})
 	switch {
+	// A file of a later release must not be salvaged, which would drop the records that this release cannot read.
 	case errors.Is(bad, errVersion):
 		return nil, bad
-	case err != nil || bad != nil || !agree(recorded, b.lines):
+	case err != nil || bad != nil || !boundsAgree(recorded, b.backlogs):
 		return recorded, errDamaged
 	}
 	return recorded, nil
 }
 
-func (b *Box) count(bucket string, key, value []byte) error {
+// loadRecord adds one job or accepted key to the state in memory.
+func (b *Box) loadRecord(bucket string, key, value []byte) error {
 	if bucket == jobsBucket {
 		j, err := decodeJob(key, value)
 		if err == nil {
-			b.lines[j.Queue] = lineOf(b.lines, j.Queue, []string{"the outbox of " + j.Queue}).with(j)
+			b.backlogs[j.Queue] = backlogOf(b.backlogs, j.Queue, []string{"the outbox of " + j.Queue}).with(j)
 		}
 		return err
 	}
-	var r receipt
+	var r acceptedKey
 	if err := decode(key, value, &r); err != nil {
 		return err
 	}
 	if bucket != keysBucket || len(key) != numberBytes {
 		return errChecksum
 	}
-	b.receipts[r.Key] = r.Sum
-	b.lastReceipt = binary.BigEndian.Uint64(key)
+	b.acceptedKeys[r.Key] = r.Sum
+	b.lastKeyNumber = binary.BigEndian.Uint64(key)
 	return nil
 }
 
 func (b *Box) view(read func(*bolt.Tx) error) error {
-	return guard(func() error { return b.db.Load().View(read) })
+	return recoverBolt(func() error { return b.db.Load().View(read) })
 }

@@ -2,52 +2,65 @@ package outbox
 
 import "fmt"
 
-// Attempts is what the forwarder remembers of the first job of a line. A restart may lose it.
-type Attempts struct {
-	job      string
-	refusals int  // the cluster remembers a refusal under its key, so each one needs a new key
-	alone    bool // the job was proposed alone, and that proposal may still be under way
+// Planner chooses the proposals for one backlog. It remembers only what has happened to the first job. A restart may
+// lose that, because Plan finds the same keys again by asking which ones the cluster knows.
+type Planner struct {
+	// job names the first job. The other fields are reset when it changes.
+	job string
+	// refusals counts the refused proposals of the job. The cluster remembers a refusal under its idempotency key, so
+	// each further proposal needs a new key.
+	refusals int
+	// alone means that the job was proposed by itself, and that this proposal may still be under way. The job must then
+	// keep that key, since a group would store it a second time. Plan sets the field, and Refused clears it.
+	alone bool
 }
 
 // Refused notes that the cluster will store nothing under the key of the last Proposal.
-func (a *Attempts) Refused() {
-	a.refusals++
-	a.alone = false
+func (p *Planner) Refused() {
+	p.refusals++
+	p.alone = false
 }
 
-// Proposal is the next step of a line.
+// Proposal is what the forwarder should propose next.
 type Proposal struct {
-	Key   string
-	Jobs  []Job
-	Batch bool // even if it has one job
-	Known bool // the cluster has a result for Key, so the jobs need no room
+	// Key is the idempotency key of the proposal.
+	Key  string
+	Jobs []Job
+	// Grouped means that the jobs go in one queue.PutMany, even if there is only one.
+	Grouped bool
+	// Known means that the cluster already has a result for Key. The proposal only fetches that result, and needs no
+	// room.
+	Known bool
 }
 
-// Plan chooses from the first jobs of a line, which must be at least one. knows tells whether the cluster has a result
-// for an idempotency key, and batches whether it takes many jobs at once.
-func (a *Attempts) Plan(front []Job, knows func(key string) bool, batches bool) Proposal {
+// Plan chooses the next proposal from the first jobs of a backlog, of which there must be at least one. knows reports
+// whether the cluster has a result for an idempotency key. canGroup says whether the cluster accepts a queue.PutMany.
+func (p *Planner) Plan(front []Job, knows func(key string) bool, canGroup bool) Proposal {
 	first := front[0]
-	if name := first.name(); a.job != name {
-		*a = Attempts{job: name, alone: first.Proposed}
+	if name := first.name(); p.job != name {
+		*p = Planner{job: name, alone: first.Proposed}
 	}
-	batchKey := fmt.Sprintf("%s/%d+", a.job, a.refusals)
-	if knows(batchKey) {
-		return Proposal{Key: batchKey, Jobs: batchOf(front, func(Job) bool { return false }), Batch: true, Known: true}
+	groupKey := fmt.Sprintf("%s/%d+", p.job, p.refusals)
+	// This group was proposed before. Its stored result says how many of the jobs the cluster has taken.
+	if knows(groupKey) {
+		return Proposal{Key: groupKey, Jobs: groupOf(front, func(Job) bool { return false }), Grouped: true, Known: true}
 	}
-	ownKey := first.ownKey(a.refusals)
+	ownKey := first.ownKey(p.refusals)
 	known := knows(ownKey)
-	if known || !batches {
-		a.alone = true
+	if known || !canGroup {
+		p.alone = true
 	}
-	if a.alone {
+	if p.alone {
 		return Proposal{Key: ownKey, Jobs: front[:1], Known: known}
 	}
+	// The cluster may have such a job under the job's own key. In a group it would be stored a second time.
 	goesAlone := func(j Job) bool { return j.Proposed || knows(j.ownKey(0)) }
-	return Proposal{Key: batchKey, Jobs: batchOf(front, goesAlone), Batch: true}
+	return Proposal{Key: groupKey, Jobs: groupOf(front, goesAlone), Grouped: true}
 }
 
-// batchOf stops at a gap, so that the count in a repeated result covers only jobs that the first proposal had.
-func batchOf(front []Job, goesAlone func(Job) bool) []Job {
+// groupOf returns the first job, and the following jobs up to one that must go alone. It also stops at a gap in the
+// numbers and at a new series, so that the count in a repeated result covers only jobs that the first proposal had.
+func groupOf(front []Job, goesAlone func(Job) bool) []Job {
 	for i := 1; i < len(front); i++ {
 		if !front[i].follows(front[i-1]) || goesAlone(front[i]) {
 			return front[:i]
@@ -58,6 +71,8 @@ func batchOf(front []Job, goesAlone func(Job) bool) []Job {
 
 func (j Job) name() string { return fmt.Sprintf("outbox/%x/%x", j.Series, j.Number) }
 
+// ownKey returns the idempotency key of a job that is proposed alone. Until the first refusal that is the key of the
+// direct put, if there is one, because the cluster may already have the job under that key.
 func (j Job) ownKey(refusals int) string {
 	if refusals == 0 && len(j.Key) > 0 {
 		return string(j.Key)

@@ -12,14 +12,16 @@ import (
 
 const (
 	version = 1
-	// batchVersion is for a Job with More. Release 0.6 refuses such a file, where it would take the field for damage.
+	// batchVersion marks a Job with More. Release 0.6 refuses a file with this version, whereas it would take the
+	// unknown field for damage.
 	batchVersion = 2
 
-	jobsBucket  = "jobs"
-	keysBucket  = "keys"
-	linesBucket = "lines"
-	numberBytes = 8
-	// jobOverhead is about what the file needs for a job, beside its queue's name, its command and its key.
+	jobsBucket   = "jobs"
+	keysBucket   = "keys"
+	boundsBucket = "lines"
+	numberBytes  = 8
+	// jobOverhead is about the number of bytes that the file needs for a job, beside its queue's name, its command and
+	// its key.
 	jobOverhead = 64
 )
 
@@ -30,12 +32,14 @@ var (
 
 // Job is a put that waits in the outbox. A batch is one Job, so that it stays all or nothing.
 type Job struct {
-	Queue  string `cbor:"-"`
-	Number uint64 `cbor:"-"` // its place in the line; Add sets it
+	Queue string `cbor:"-"`
+	// Number is the position of the job in its backlog. Add sets it.
+	Number uint64 `cbor:"-"`
 
+	// Command is the encoded queue.Command of the put.
 	Command []byte `cbor:"1,keyasint"`
-	// Series is random, and changes with each start of the agent. So a file that was copied or set back never gives a
-	// new job the idempotency key of another. Add sets it.
+	// Series is random, and changes with each new backlog and each start of the agent. It is part of the job's
+	// idempotency key, so a file that was copied or set back never gives a new job the key of another job. Add sets it.
 	Series []byte `cbor:"2,keyasint"`
 	// Key is the idempotency key under which the cluster may have got this job directly.
 	Key []byte `cbor:"3,keyasint,omitempty"`
@@ -60,8 +64,9 @@ func digestOf(key []byte) digest {
 	return digest(sum[:len(digest{})])
 }
 
-// receipt outlasts its job, because the cluster does not learn the keys of the jobs in a batch.
-type receipt struct {
+// acceptedKey records that a put with a caller's idempotency key was stored. The record outlasts its job, because the
+// cluster does not learn the keys of the jobs in a group, and so could not recognise a repetition.
+type acceptedKey struct {
 	Key digest `cbor:"1,keyasint"`
 	Sum uint32 `cbor:"2,keyasint"`
 }
@@ -94,7 +99,8 @@ func decode(key, value []byte, v any) error {
 	if value[0] != version && value[0] != batchVersion {
 		return errVersion
 	}
-	return wire.Unmarshal(bytes.Clone(value[1:end]), v) // value may lie in bbolt's memory map
+	// The bytes are copied, because value may lie in bbolt's memory map.
+	return wire.Unmarshal(bytes.Clone(value[1:end]), v)
 }
 
 func decodeJob(key, value []byte) (j Job, err error) {

@@ -10,7 +10,7 @@ import (
 	"slices"
 )
 
-// salvage sets a damaged file aside, and replaces it by one with the jobs and receipts that can still be read.
+// salvage sets a damaged file aside, and replaces it by a file with the jobs and accepted keys that can still be read.
 func (b *Box) salvage(read Reader) error {
 	err := b.withFile(func(f io.ReaderAt, size int64) error {
 		return build(b.path, func(in buckets) error { return b.copyIntact(read, f, size, in) })
@@ -21,7 +21,7 @@ func (b *Box) salvage(read Reader) error {
 	if err := os.RemoveAll(b.path + damagedSuffix); err != nil {
 		return err
 	}
-	// After a rename, a power cut could leave no file at path.
+	// The damaged file is linked and not renamed, because a power cut between two renames would leave no file at path.
 	if err := os.Link(b.path, b.path+damagedSuffix); err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func (b *Box) copyIntact(read Reader, f io.ReaderAt, size int64, in buckets) (fa
 	if failed != nil || read.Leaves == nil {
 		return failed
 	}
-	found := strays{}
+	found := unlinkedJobs{}
 	read.Leaves(f, size, func(key, value []byte) {
 		if in[jobsBucket].Get(key) == nil {
 			found.add(recorded, key, value)
@@ -49,12 +49,12 @@ func (b *Box) copyIntact(read Reader, f io.ReaderAt, size int64, in buckets) (fa
 	return found.store(in)
 }
 
-// strays has the waiting jobs to which no branch leads, by key. The value is nil if two different jobs have that key,
-// as after a failed commit. Then nothing tells which one was acknowledged.
-type strays map[string][]byte
+// unlinkedJobs has the waiting jobs to which no branch leads, by key. The value is nil if two different jobs have that
+// key, as after a failed commit. Neither job is kept then, because nothing tells which one was confirmed.
+type unlinkedJobs map[string][]byte
 
-// add takes a value from any leaf of the file.
-func (s strays) add(recorded map[string]bounds, key, value []byte) {
+// add looks at a record from any leaf of the file, and keeps it if it is a job within the recorded bounds.
+func (s unlinkedJobs) add(recorded map[string]bounds, key, value []byte) {
 	j, err := decodeJob(key, value)
 	if err != nil || !recorded[j.Queue].covers(j.Number) {
 		return
@@ -65,8 +65,9 @@ func (s strays) add(recorded map[string]bounds, key, value []byte) {
 	s[string(key)] = bytes.Clone(value)
 }
 
-func (s strays) store(in buckets) error {
-	for _, key := range slices.Sorted(maps.Keys(s)) { // bbolt is slow with keys in any order
+func (s unlinkedJobs) store(in buckets) error {
+	// The keys are sorted, because bbolt is slow with keys in random order.
+	for _, key := range slices.Sorted(maps.Keys(s)) {
 		if s[key] == nil {
 			continue
 		}

@@ -17,17 +17,17 @@ func addTo(t *testing.T, b *Box, queue, text string, n int) {
 		return Put{Job: Job{Queue: queue, Command: fmt.Appendf(nil, "%s %-800d", text, i)}}
 	}
 	for i := range n - 1 {
-		b.arrivals = append(b.arrivals, &arrival{Put: put(i)})
+		b.pending = append(b.pending, &pendingPut{Put: put(i)})
 	}
 	must(t, b.Add(put(n-1)))
 }
 
 func waitingIn(t *testing.T, b *Box) (texts []string) {
-	for _, l := range b.State().Lines {
-		jobs, _, err := b.Read(l.Queue, 0, MaxBytes, MaxBytes)
+	for _, bl := range b.State().Backlogs {
+		jobs, _, err := b.Read(bl.Queue, 0, MaxBytes, MaxBytes)
 		must(t, err)
 		for _, j := range jobs {
-			texts = append(texts, l.Queue+" "+string(bytes.TrimSpace(j.Command)))
+			texts = append(texts, bl.Queue+" "+string(bytes.TrimSpace(j.Command)))
 		}
 	}
 	return texts
@@ -38,14 +38,14 @@ func TestADamagedBranchCostsNoJobAndBringsNoneBack(t *testing.T) {
 	whole := open(t, nil)
 	addTo(t, whole, "e", "frees the pages that are used first", 400)
 	addTo(t, whole, "a", "kept", 900)
-	addTo(t, whole, "b", "of an earlier line", 20)
+	addTo(t, whole, "b", "of an earlier backlog", 20)
 	addTo(t, whole, "c", "dropped", 20)
 	addTo(t, whole, "d", "kept", 900)
 	for _, queue := range []string{"e", "c", "b"} {
 		_, err := whole.Drop(queue)
 		must(t, err)
 		must(t, whole.view(func(tx *bolt.Tx) error {
-			if tx.Bucket([]byte(linesBucket)).Get([]byte(queue)) != nil {
+			if tx.Bucket([]byte(boundsBucket)).Get([]byte(queue)) != nil {
 				t.Errorf("the dropped queue %s has bounds", queue)
 			}
 			return nil
@@ -54,7 +54,7 @@ func TestADamagedBranchCostsNoJobAndBringsNoneBack(t *testing.T) {
 	addTo(t, whole, "b", "kept", 20)
 	front, _, err := whole.Read("a", 0, 100, MaxBytes)
 	must(t, err)
-	whole.Forwarded(whole.State().Lines[0], front)
+	whole.Forwarded(whole.State().Backlogs[0], front)
 	addTo(t, whole, "z", "kept", 1)
 	addTo(t, whole, "z", "of the newest commit", 1)
 	content := contentOf(t, whole)
@@ -73,7 +73,7 @@ func TestADamagedBranchCostsNoJobAndBringsNoneBack(t *testing.T) {
 			t.Errorf("page %d: %d jobs in place of %d, beside %q", id, len(got), len(want), b.Damaged())
 		}
 	}
-	if branches < 4 || !bytes.Contains(content, []byte("of an earlier line 10 ")) {
+	if branches < 4 || !bytes.Contains(content, []byte("of an earlier backlog 10 ")) {
 		t.Errorf("the file has only %d branches, or no dropped job in a free page", branches)
 	}
 }
@@ -91,6 +91,7 @@ func TestAFlippedBitInABranchCostsNoJob(t *testing.T) {
 		branch = int(tx.Bucket([]byte(jobsBucket)).Root())
 		return nil
 	}))
+	// These are offsets in a branch page of bbolt, whose header and elements have 16 bytes each.
 	const count, secondPosition, secondChild = 10, 32, 40
 	for _, at := range []int{count, secondPosition, secondChild} {
 		for bit := range 8 {
@@ -110,7 +111,8 @@ func TestASalvagedFileHasBoundsAgain(t *testing.T) {
 	addTo(t, whole, "a", "kept", 20)
 	b := open(t, bytes.ReplaceAll(contentOf(t, whole), []byte("kept 7 "), []byte("lost 7 ")))
 	must(t, b.view(func(tx *bolt.Tx) error {
-		stored, err := decodeBounds([]byte("a"), tx.Bucket([]byte(linesBucket)).Get([]byte("a")))
+		stored, err := decodeBounds([]byte("a"), tx.Bucket([]byte(boundsBucket)).Get([]byte("a")))
+		// One job of 20 is lost, and leaves a gap in the numbers.
 		if stored.Jobs != 19 || stored.Last-stored.Gone != 20 {
 			t.Errorf("the bounds are %+v", stored)
 		}
@@ -118,13 +120,13 @@ func TestASalvagedFileHasBoundsAgain(t *testing.T) {
 	}))
 }
 
-func TestOnlyStraysThatSurelyWaitAreKept(t *testing.T) {
+func TestOnlyUnlinkedJobsThatSurelyWaitAreKept(t *testing.T) {
 	t.Parallel()
 	const first = leastStart + 10
 	b := open(t, nil)
 	must(t, b.create(func(in buckets) error {
 		recorded := map[string]bounds{"q": {Gone: first - 1, Last: first + 2}, "old": {Last: 5}}
-		found := strays{}
+		found := unlinkedJobs{}
 		for _, j := range []Job{
 			{Queue: "q", Number: first - 1, Command: []byte("forwarded")},
 			{Queue: "q", Number: first, Command: []byte("waits")},
@@ -134,8 +136,8 @@ func TestOnlyStraysThatSurelyWaitAreKept(t *testing.T) {
 			{Queue: "q", Number: first + 1, Command: []byte("the other")},
 			{Queue: "q", Number: first + 2, Command: []byte("is the last")},
 			{Queue: "q", Number: first + 3, Command: []byte("of a failed commit")},
-			{Queue: "dropped", Number: first, Command: []byte("without a line")},
-			{Queue: "old", Number: 1, Command: []byte("of any line of release 0.6")},
+			{Queue: "dropped", Number: first, Command: []byte("without a backlog")},
+			{Queue: "old", Number: 1, Command: []byte("of any backlog of release 0.6")},
 		} {
 			key := jobKey(j.Queue, j.Number)
 			value, err := encode(key, j)
@@ -149,8 +151,8 @@ func TestOnlyStraysThatSurelyWaitAreKept(t *testing.T) {
 	}
 }
 
-// A pointer to a free page can bring back jobs of an earlier line, whose numbers are far away.
-func TestALineMayHaveAWideGap(t *testing.T) {
+// A pointer to a free page can bring back jobs of an earlier backlog, whose numbers are far away.
+func TestABacklogMayHaveAWideGap(t *testing.T) {
 	t.Parallel()
 	made := open(t, nil)
 	must(t, made.create(func(in buckets) error {
@@ -158,7 +160,7 @@ func TestALineMayHaveAWideGap(t *testing.T) {
 		return put(in[jobsBucket], jobKey("q", leastStart), Job{})
 	}))
 	forwarded := open(t, contentOf(t, made))
-	forwarded.Forwarded(forwarded.State().Lines[0], jobsOf(t, forwarded))
+	forwarded.Forwarded(forwarded.State().Backlogs[0], jobsOf(t, forwarded))
 	forwarded.Sweep()
 	dropped := open(t, contentOf(t, made))
 	_, err := dropped.Drop("q")
@@ -185,7 +187,7 @@ func TestAFileWithoutBoundsGetsThemAndGoesOn(t *testing.T) {
 	must(t, errors.Join(err, db.Close()))
 	b := open(t, content)
 	must(t, b.view(func(tx *bolt.Tx) error { // a panic without the bucket is an error
-		_, err := decodeBounds([]byte("q"), tx.Bucket([]byte(linesBucket)).Get([]byte("q")))
+		_, err := decodeBounds([]byte("q"), tx.Bucket([]byte(boundsBucket)).Get([]byte("q")))
 		return err
 	}))
 	must(t, b.Add(putOf("new")))
