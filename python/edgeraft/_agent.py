@@ -1,4 +1,12 @@
-"""Requests to the agent, which are repeated until their outcome is known."""
+"""Requests to the agent, which are repeated until their outcome is known or the client's timeout is over.
+
+`change` and `keyed` send an idempotency key, so a repetition takes effect once. A key that the module chooses goes with an index
+from before its first use. The cluster may then forget the key early, because it can refuse a repetition that it could not
+recognize.
+
+After a try with an unknown outcome, only a code in SETTLED proves what became of the change. Any other error is reported as
+outcome_unknown, so that the program does not take the change for refused.
+"""
 from __future__ import annotations
 
 import json
@@ -13,7 +21,7 @@ from ._item import Error, to_error
 from ._lease import clock
 from ._notices import Outage
 
-AGENT_TIMEOUT = 10  # seconds for which the agent waits for the cluster, unless a request says otherwise
+AGENT_TIMEOUT = 10  # The agent waits this many seconds for the cluster, unless a request says otherwise.
 # A request that failed with one of these codes is repeated.
 TRANSIENT = {"no_leader", "stopping", "too_many_requests", "too_many_keys", "outcome_unknown"}
 # These codes are the outcome of a change, also after an earlier try with an unknown outcome.
@@ -32,33 +40,36 @@ class Agent:
         self.io = io
         self.path = path
         self.timeout = finite(timeout)
-        self.starting: set[Any] = set()  # the tasks that find where `commands` begins
+        # These tasks find the index at which `commands` begins. A change waits for them, or the watch could miss that change.
+        self.starting: set[Any] = set()
         self.outage: Outage | None = Outage("stale reads may miss newer values")
-        self._reached = False
-        self._give_up: float | None = None  # when the wait for an agent that has never answered ends
-        self._seen = 0  # an index of the log, for Edgeraft-Key-Since
+        self._reached = False  # The first answer of the agent sets this flag.
+        self._give_up: float | None = None  # The wait for an agent that has never answered ends at this time.
+        self._seen = 0  # This index of the log has been seen, and is sent as Edgeraft-Key-Since.
 
     async def now(self) -> int:
-        """Returns an index at or after every acknowledged change. No key has a NUL, so the list is empty."""
+        """Returns an index at or after every acknowledged change."""
+        # No key has a NUL, so the answer lists nothing.
         self._seen = int((await self.call("GET", "/v1/kv", {"prefix": "\0"}))[0]["edgeraft-applied"])
         return self._seen
 
     async def change(self, method: str, path: str, query: Query, body: bytes, key: str = "") -> dict[str, Any]:
-        """Makes a change once. The cluster may forget a key early if it comes with an index from before its first use."""
+        """Makes a change that takes effect once, however often its request is repeated."""
         if self.starting:
             await self.io.finish(self.starting)
-        if key:  # an earlier run of the program may have used it
+        if key:  # An earlier run of the program may have used this key, so no index is known to lie before its first use.
             return await self.keyed(method, path, query, body, key)
         try:
             return await self._change_since(method, path, query, body, self._seen or await self.now())
         except Error as error:
             if error.after_unknown or error.code not in ("key_forgotten", "bad_request"):
                 raise
-        # The index may have been too old, or ahead of a recovered log.
+        # The index may have been too old, or ahead of a recovered log. No try had an unknown outcome, so a new key is safe.
         return await self._change_since(method, path, query, body, await self.now())
 
     async def keyed(self, method: str, path: str, query: Query, body: bytes, key: str) -> dict[str, Any]:
-        """Makes a change once, and asks the cluster nothing before. An empty key stands for a new one."""
+        """Makes a change that takes effect once, without first asking the cluster for an index. An empty key stands for a new
+        key."""
         if not key:
             return dict(json.loads((await self._call_with_new_key(method, path, query, body, {}))[1]))
         if not key.isprintable():
@@ -71,10 +82,11 @@ class Agent:
         return dict(json.loads(answer))
 
     async def _call_with_new_key(self, method: str, path: str, query: Query, body: bytes, headers: dict[str, str]) -> tuple[dict[str, str], bytes]:
-        """The agent advises a repetition with the same key. The program does not know this key, so it gets other advice."""
+        """Makes a request with a random idempotency key."""
         try:
             return await self.call(method, path, query, body, {"Idempotency-Key": os.urandom(16).hex(), **headers})
         except Error as error:
+            # The agent advises a repetition with the same key. The program does not know this key, so it gets other advice.
             if error.code == "outcome_unknown":
                 causes = [clause for clause in error.message.split("; ") if "idempotency" not in clause.lower()]
                 error.message = "; ".join([*causes, LOOK_FIRST])
@@ -82,7 +94,7 @@ class Agent:
             raise
 
     async def fetch(self, method: str, path: str, query: Query | None = None, body: bytes = b"") -> dict[str, Any]:
-        """Is `call` for an answer in JSON."""
+        """Makes a request as `call` does, and returns the JSON of the answer."""
         return dict(json.loads((await self.call(method, path, query, body))[1]))
 
     async def call(self, method: str, path: str, query: Query | None = None, body: bytes = b"",
@@ -91,9 +103,9 @@ class Agent:
         deadline = clock() + self.timeout
         pause = FIRST_PAUSE
         unknown = None
-        is_local = path == "/v1/status" or re.fullmatch("/v1/queues/[^/]+/outbox", path)  # these take no timeout
+        is_local = path == "/v1/status" or re.fullmatch("/v1/queues/[^/]+/outbox", path)  # These routes take no timeout.
         while True:
-            # The agent gives up first, because it knows the reason.
+            # The agent must give up before this program does, because only the agent knows the reason.
             left = 0.9 * (deadline - clock())
             if left < AGENT_TIMEOUT and not is_local:
                 query = {**(query or {}), "timeout": milliseconds(max(left, 0.001))}
@@ -110,14 +122,16 @@ class Agent:
             pause = min(2 * pause, LAST_PAUSE)
 
     def is_transient(self, error: Error) -> bool:
+        """Returns whether a request is worth repeating after an error."""
         if error.code != "unreachable" or self._reached:
             return error.code in TRANSIENT or error.code == "unreachable"
-        self._give_up = self._give_up or clock() + self.timeout  # the agent may be starting, too
+        # An agent that has never answered may be starting, but gets only one timeout.
+        self._give_up = self._give_up or clock() + self.timeout
         return clock() < self._give_up and not isinstance(error.__cause__, PermissionError)
 
     async def attempt(self, method: str, path: str, query: Query | None, deadline: float, body: bytes = b"",
                       headers: dict[str, str] | None = None) -> tuple[dict[str, str], bytes]:
-        """Is `call` without a repetition."""
+        """Makes a request once, and returns the headers and the body of the answer."""
         answer = await self.open(method, path, query, deadline, body, headers)
         try:
             return answer.headers, await answer.body()
@@ -126,13 +140,14 @@ class Agent:
 
     async def open(self, method: str, path: str, query: Query | None, deadline: float, body: bytes = b"",
                    headers: dict[str, str] | None = None) -> Answer:
-        """Sends one request and returns the answer if it is a success. The caller closes it."""
+        """Sends one request and returns the answer if it is a success. The caller closes the answer."""
         connection = await self._connect(deadline)
+        # A connection that breaks from here on may have delivered the request, so a change then has an unknown outcome.
         answer = Answer(self.io, connection, deadline, "unreachable" if method == "GET" else "outcome_unknown")
         try:
             await answer.begin(_request(method, path, query, body, headers))
             self._reached = True
-            is_read = "edgeraft-applied" in answer.headers and path != "/v1/watch"  # a watch has a warning of its own
+            is_read = "edgeraft-applied" in answer.headers and path != "/v1/watch"  # A watch has a warning of its own.
             if is_read and self.outage:
                 self.outage.note("edgeraft-no-leader" in answer.headers)
             if answer.status >= 300:

@@ -1,4 +1,4 @@
-"""Input and output for asyncio. Only its users import this, because asyncio takes a small device 0.3 s."""
+"""Input and output for asyncio. Only programs that use asyncio import this module, because that takes a small device 0.3 s."""
 from __future__ import annotations
 
 import asyncio
@@ -15,11 +15,11 @@ from ._lease import Lease, clock
 T = TypeVar("T")
 Connection = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
-_abandoned: set[asyncio.Future[Any]] = set()  # the loop keeps no task alive
+_abandoned: set[asyncio.Future[Any]] = set()  # The event loop keeps no task alive, so this set holds the tasks of cancelled callers.
 
 
 class Lost(asyncio.Event):
-    """The event `lost` of a lock for asyncio. Its `wait` takes a timeout, as that of a blocking lock does."""
+    """The event `lost` of a lock or job for asyncio. Its `wait` takes a timeout, as for a blocking lock."""
 
     def __init__(self, lease: Lease) -> None:
         super().__init__()
@@ -28,7 +28,7 @@ class Lost(asyncio.Event):
     def is_set(self) -> bool:
         return self._lease.tell(super().is_set())
 
-    __bool__ = is_set  # or `if job.lost` would always be true
+    __bool__ = is_set  # Without this, `if job.lost` would always be true.
 
     async def wait(self, timeout: Duration | None = None) -> bool:  # type: ignore[override]
         deadline = None if timeout is None else clock() + to_seconds(timeout, "timeout")
@@ -50,7 +50,7 @@ class Cutoff:
             self._has_cancelled = self._task.cancel()
 
     def is_cancelled(self) -> bool:
-        """Any thread may ask. Python tells it from 3.11 on."""
+        """Returns whether the task is being cancelled. Any thread may ask. Before Python 3.11, the answer is always False."""
         return getattr(self._task, "cancelling", lambda: 0)() > 0
 
     def leave(self, error: BaseException | None) -> bool:
@@ -63,14 +63,14 @@ class Cutoff:
 
 
 class Asyncio:
-    """Has the methods of `Blocking`."""
+    """The methods of `Blocking`, for asyncio."""
 
     Event = asyncio.Event
     Wakeup = asyncio.Event
     Lost = Lost
     Cutoff = Cutoff
     Slots = asyncio.Semaphore
-    Lock = contextlib.nullcontext  # nothing awaits while it holds one
+    Lock = contextlib.nullcontext  # No lock is needed, because no code awaits while it holds one.
     me = staticmethod(asyncio.current_task)
     sleep = staticmethod(asyncio.sleep)
 
@@ -80,7 +80,7 @@ class Asyncio:
     async def send(self, connection: Connection, data: bytes, deadline: float | None) -> None:
         try:
             connection[1].write(data)
-        except RuntimeError as error:  # uvloop reports a connection that has ended like this
+        except RuntimeError as error:  # uvloop raises this error for a connection that has ended.
             raise ConnectionResetError(str(error)) from error
         await _in_time(connection[1].drain(), deadline)
 
@@ -91,7 +91,7 @@ class Asyncio:
         connection[1].close()
 
     def interrupt(self, connection: Connection) -> None:
-        with contextlib.suppress(RuntimeError):  # the loop is closed
+        with contextlib.suppress(RuntimeError):  # The event loop may be closed.
             connection[1].close()
 
     async def until(self, event: asyncio.Event, seconds: float | None) -> bool:
@@ -138,13 +138,16 @@ class Asyncio:
         loop = asyncio.get_running_loop()
 
         def defer() -> None:
-            with contextlib.suppress(RuntimeError):  # the loop is closed, and has ended its tasks
+            with contextlib.suppress(RuntimeError):  # The event loop may be closed, and has then ended its tasks.
                 loop.call_soon_threadsafe(function)
         return defer
 
 
 async def _in_time(task: Awaitable[T], deadline: float | None) -> T:
-    """Unlike wait_for before Python 3.12, it loses no cancellation that comes together with the result."""
+    """Awaits a task, and raises OSError at the deadline.
+
+    Unlike wait_for before Python 3.12, this function loses no cancellation that comes together with the result.
+    """
     if deadline is None:
         return await task
     future = asyncio.ensure_future(task)

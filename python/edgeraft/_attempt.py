@@ -1,4 +1,8 @@
-"""What ends the work on a job early: the job is gone, its time is over, or its worker stops."""
+"""What ends the work on a job early: the job is gone, its time is over, or its worker stops.
+
+Each of these ends the job's lease and sets its `lost`. The job still stays with this worker until its block ends, unless the
+cluster has taken it away. So an overdue job never runs twice at once. If the block outlasts kill_after, the program ends.
+"""
 from __future__ import annotations
 
 import faulthandler
@@ -17,17 +21,17 @@ from ._session import TRY_SECONDS
 
 log = logging.getLogger("edgeraft")
 
-LONGEST_CALL = 60.0  # seconds for which the agent lets a take or a watch wait
-WATCH_AFTER = 0.02  # seconds; a shorter job is spared the call that watches it
-WATCH_PAUSE = 0.5  # seconds after a watch that has failed
-EXIT_OVERDUE = 124  # as timeout(1)
+LONGEST_CALL = 60.0  # The agent lets a take or a watch wait for at most this many seconds.
+WATCH_AFTER = 0.02  # A job that takes fewer seconds is spared the request that watches it.
+WATCH_PAUSE = 0.5  # A watch that has failed is repeated after this many seconds.
+EXIT_OVERDUE = 124  # timeout(1) has the same exit code.
 
 
 class Limits(NamedTuple):
     """The times of one attempt, in seconds."""
 
     max_time: float | None = None
-    kill_after: float | None = None  # counted from the end of max_time
+    kill_after: float | None = None  # This time counts from the end of max_time.
 
     def check(self) -> None:
         if self.max_time is None and self.kill_after is not None:
@@ -57,23 +61,27 @@ class Wait(Blocking):
 
     async def connect(self, path: str, deadline: float | None) -> socket.socket:
         self._connection = await super().connect(path, deadline)
+        # Another thread may have called `abort` before the connection existed.
         if self.aborted.is_set():
             self.interrupt(self._connection)
         return self._connection
 
 
 class Attempt:
-    """One job or batch in the hands of this worker. The session keeps it until `end`, so no other worker gets it before."""
+    """One job or batch in the hands of this worker. Threads of its own watch the job and its times until `end`.
+
+    The flags are never cleared.
+    """
 
     def __init__(self, agent: Agent, jobs: list[dict[str, Any]], lease: Lease, limits: Limits) -> None:
         self.jobs = jobs
-        self.job = jobs[0]  # requests name a batch by its first job
+        self.job = jobs[0]  # Requests name a batch by its first job.
         self.name = f"job {self.job['id']}" if len(jobs) == 1 else f"the batch from job {self.job['id']}"
         self.lease = lease
         self.limits = limits
-        self.is_overdue = False
-        self._is_stopping = False
-        self.is_cancelled: Callable[[], bool] = lambda: False
+        self.is_overdue = False  # `_overrun` sets this flag at max_time.
+        self._is_stopping = False  # `stop_after` sets this flag.
+        self.is_cancelled: Callable[[], bool] = lambda: False  # A block under asyncio replaces this function and the next.
         self.on_overdue: Callable[[], object] = lambda: None
         self._wake: Callable[[], object] = lambda: None
         self._watching = Wait(None)
@@ -81,7 +89,7 @@ class Attempt:
         self._agent = Agent(self._watching, agent.path, agent.timeout)
 
     def start(self, wake: Callable[[], object]) -> None:
-        """`wake` sets the program's event `lost`."""
+        """Starts the threads of the attempt. `wake` sets the program's event `lost`."""
         self._wake = wake
         self._after(WATCH_AFTER, self._watch)
         self._after(self.limits.max_time, self._overrun)
@@ -91,7 +99,8 @@ class Attempt:
         self._after(seconds, self._stop)
 
     def headers(self) -> dict[str, str]:
-        """Marks the calls of a worker that may give its job back, so that no other job passes it."""
+        """Returns the headers for watches and renewals. They mark a worker that may give its job back, so that no other job
+        passes it."""
         if self._ended.is_set():
             return {}
         signs = [self._is_stopping, self.is_cancelled(), self.lease.is_lost()]
@@ -122,7 +131,7 @@ class Attempt:
                     self.name, self.job["queue"])
 
     def _kill(self) -> None:
-        """Python cannot stop a thread. The log is left out, because that thread may hang in it."""
+        """Ends the program, because Python cannot stop a thread. The logger is not used, because that thread may hang in it."""
         try:
             os.write(2, f"edgeraft: {self.name} has outlasted max_time and kill_after, so this program ends\n".encode())
             faulthandler.dump_traceback(2)
@@ -130,7 +139,8 @@ class Attempt:
             os._exit(EXIT_OVERDUE)
 
     def _watch(self) -> None:
-        """Each call also shows the agent that this worker is alive."""
+        """Stops the attempt when the agent says that the job is gone. Each request also shows the agent that this worker is
+        alive."""
         path = route("queues", self.job["queue"], "watch")
         query = {"id": self.job["id"], "receipt": self.job["receipt"], "wait": milliseconds(LONGEST_CALL)}
         while not self._ended.is_set():
@@ -140,6 +150,6 @@ class Attempt:
                 if error.code == "job_lost":
                     self._stop()
                     return
-                if error.code == "not_found":  # an agent of release 0.5
+                if error.code == "not_found":  # An agent of release 0.5 lacks this call.
                     return
                 self._ended.wait(WATCH_PAUSE)

@@ -1,4 +1,4 @@
-"""The thread behind a worker or a presence. It goes on while an event loop is blocked, and after a cancellation."""
+"""The thread behind a worker or a presence. The thread goes on while an event loop is blocked, and after a cancellation."""
 from __future__ import annotations
 
 import atexit
@@ -10,9 +10,9 @@ from typing import Any, Callable, TypeVar
 from ._lease import clock
 
 T = TypeVar("T")
-EXIT_WAIT_SECONDS = 3.0  # for which a program that leaves waits for the cluster; after that, the TTL does the job
+EXIT_WAIT_SECONDS = 3.0  # A program that leaves waits this long for the cluster. After that, the TTL ends its session.
 
-_running: set[Background] = set()
+_running: set[Background] = set()  # `_end_all` waits for these threads when the program ends.
 
 
 class Background:
@@ -22,18 +22,18 @@ class Background:
         self.at_exit = at_exit
         self._pid = os.getpid()
         self._functions: queue.SimpleQueue[Callable[[], object] | None] = queue.SimpleQueue()
-        self._guard = threading.Lock()
+        self._guard = threading.Lock()  # This lock keeps `call` from posting after `stop`, where it would wait in vain.
         self._stopped = False
         self.thread = threading.Thread(target=self._run, name="edgeraft", daemon=True)
         self.thread.start()
         _running.add(self)
 
     def is_inherited(self) -> bool:
-        """Whether this is a forked child, which has no such thread."""
+        """Returns whether this process is a forked child, in which the thread does not exist."""
         return os.getpid() != self._pid
 
     def post(self, function: Callable[[], object]) -> None:
-        """Does not wait, and is safe in a signal handler and in the garbage collector."""
+        """Queues a function without waiting. The call is safe in a signal handler and in the garbage collector."""
         self._functions.put(function)
 
     def detach(self) -> None:
@@ -41,13 +41,13 @@ class Background:
         _running.discard(self)
 
     def stop(self) -> None:
-        """Ends the thread after the functions that it has. Only that thread calls this."""
+        """Ends the thread after the functions that are queued. Only the thread itself calls this method."""
         with self._guard:
             self._stopped = True
             self._functions.put(None)
 
     async def call(self, io: Any, function: Callable[[], T], timeout: float | None = None) -> T | None:
-        """Returns the function's result, or None after the timeout or the stop."""
+        """Runs a function in the thread. Returns its result, or None after the timeout or the stop."""
         finished = io.Event()
         wake = io.waker(finished)
         results: list[T] = []
@@ -56,7 +56,7 @@ class Background:
         def serve() -> None:
             try:
                 results.append(function())
-            except Exception as error:  # noqa: BLE001 - the caller gets it
+            except Exception as error:  # noqa: BLE001 - the caller gets the exception
                 errors.append(error)
             wake()
 

@@ -1,4 +1,4 @@
-"""The requests with many values. The agent makes one log entry of each."""
+"""Requests with many values. The agent makes one log entry of each request, so a batch is all or nothing, and is never split."""
 from __future__ import annotations
 
 from base64 import b64encode
@@ -8,12 +8,12 @@ from typing import Callable, TypeVar
 
 from ._item import Error, Value
 
-MAX_VALUES = 1000  # as in the agent
+MAX_VALUES = 1000  # The agent has the same limit.
 T = TypeVar("T")
 
 
 def collect(values: Iterable[Value], encode: Callable[[Value], bytes]) -> list[bytes]:
-    """Returns the stored form of each value. It stops early, because a generator may be endless."""
+    """Returns the stored form of each value. Reading stops just above the limit, because a generator may be endless."""
     if isinstance(values, (str, bytes, bytearray, memoryview, Mapping)) or not isinstance(values, Iterable):
         raise TypeError(f"a batch is a list of values, not of type {type(values).__name__}; for a single value, write [value]")
     encoded = [encode(value) for value in islice(values, MAX_VALUES + 1)]

@@ -1,7 +1,8 @@
-"""Encodes a large state to the same bytes as Codec.encode_state, but keeps the text of each block that has not changed.
+"""Encodes a large state to the same bytes as Codec.encode_state, but reuses the text of each block that has not changed.
 
-A block is a run of items of a long attribute. It has not changed if it consists of the very same objects, and so does each
-mutable object in it. That is exact, and the comparison runs in C. It needs no proxies, so `type(x) is dict` holds as ever.
+A block is a run of items of a long attribute. A block has not changed if it consists of the very same objects, and so does each
+mutable object in it. That test is exact, and runs in C. It needs no proxies, so `type(x) is dict` holds as ever. A state with a
+value that could change unseen, or that occurs twice, is encoded whole.
 """
 from __future__ import annotations
 
@@ -16,17 +17,19 @@ from . import _json
 from ._classes import form_of
 from ._codec import TYPED, Codec
 
-MIN_ITEMS = 128  # of a block; a key and its value count as two
+MIN_ITEMS = 128  # These limits are for the items of a block, where a key and its value count as two.
 MAX_ITEMS = 512
 MAPPINGS = (dict, OrderedDict, Counter, defaultdict)
 SEQUENCES = (list, deque)
 
 
 class Block:
+    """A run of items, with the identities of all objects in them as they were when the block was made."""
+
     def __init__(self, items: list[Any]) -> None:
         self.items = items
-        self.is_opaque = False  # it can change unseen, or is nested deeply
-        self.mutables: list[Any] = []  # at any depth
+        self.is_opaque = False  # An opaque block can change unseen, has a value twice, or is nested deeply.
+        self.mutables: list[Any] = []  # The list has the mutable values at any depth.
         self._scan()
         self._mappings = [value for value in self.mutables if type(value) in MAPPINGS]
         self._defaults = [value for value in self._mappings if type(value) is defaultdict]
@@ -42,6 +45,7 @@ class Block:
             self.is_plain = False
 
     def is_at(self, items: list[Any], at: int) -> bool:
+        """Returns whether the items from a place on still are this block, unchanged."""
         if _differ(self.items, items[at:at + len(self.items)]):
             return False
         lengths, parts = self._look()
@@ -64,7 +68,7 @@ class Block:
         self.is_opaque = True
 
     def _open(self, value: Any) -> Iterable[Any]:
-        """Notes a value, and returns its parts. The codec takes no other mutable types than these."""
+        """Notes a value if it is mutable, and returns its parts. The codec takes no mutable types other than those named here."""
         kind = type(value)
         if kind in (*MAPPINGS, *SEQUENCES, set):
             self.mutables.append(value)
@@ -82,6 +86,8 @@ class Block:
         return ()
 
     def _look(self) -> tuple[list[int], list[Any]]:
+        """Returns the present lengths and contents of the mutable values."""
+        # The lengths are needed because an item can move to the next container without changing the joined contents.
         if not self.mutables:
             return [], []
         parts = [*chain.from_iterable(self._containers), *chain.from_iterable(map(dict.values, self._mappings))]
@@ -96,10 +102,10 @@ class Blocks:
 
     def __init__(self, codec: Codec) -> None:
         self._codec = codec
-        self._known: dict[str, list[Block]] = {}  # by attribute
+        self._known: dict[str, list[Block]] = {}  # These are the blocks of the last encoding, by attribute.
 
     def encode(self, state: dict[str, Any]) -> bytes:
-        """Raises TypeError if the state would not come back as it is."""
+        """Returns the stored form of a state. Raises TypeError if the state would not come back as it is."""
         long = {name: value for name, value in state.items() if type(value) in MAPPINGS + SEQUENCES and len(value) > MIN_ITEMS}
         if not long:
             self._known = {}
@@ -107,7 +113,7 @@ class Blocks:
         self._known = {name: _split(value if name in long else [value], self._known.get(name, [])) for name, value in state.items()}
         blocks = list(chain.from_iterable(self._known.values()))
         mutables = [*long.values(), *chain.from_iterable(block.mutables for block in blocks)]
-        is_shared = len(set(map(id, mutables))) < len(mutables)  # the typed form numbers such values across the whole state
+        is_shared = len(set(map(id, mutables))) < len(mutables)  # The typed form numbers shared values across the whole state.
         if is_shared or any(block.is_opaque for block in blocks):
             return self._codec.encode_state(state)
         objects = {name for name, value in long.items() if type(value) is dict and all(block.has_text_keys for block in self._known[name])}
@@ -132,7 +138,7 @@ class Blocks:
 
 
 def _split(container: Any, old: list[Block]) -> list[Block]:
-    """Returns the blocks of a container, among them the old ones that still fit. No key is parted from its value."""
+    """Returns the blocks of a container, including the old blocks that still fit. No key is parted from its value."""
     width = 2 if type(container) in MAPPINGS else 1
     items: list[Any] = [None] * (width * len(container))
     items[::width] = container
@@ -145,6 +151,7 @@ def _split(container: Any, old: list[Block]) -> list[Block]:
         is_last = bool(old) and at + len(old[-1].items) == len(items) and old[-1].is_at(items, at)
         block = old[-1] if is_last else starts.get(id(items[at]))
         if block is None or not (is_last or block.is_at(items, at)):
+            # A new block ends where an old block may begin, so that an insertion does not shift all later blocks.
             later = items[at + MIN_ITEMS:at + MAX_ITEMS + MIN_ITEMS:width]
             end = next(compress(count(at + MIN_ITEMS, width), map(starts.__contains__, map(id, later))), at + MAX_ITEMS)
             block = Block(items[at:end])

@@ -1,9 +1,18 @@
-"""Runs the calls on a large state that return before their outcome. No I/O happens here.
+"""Runs bursts: the late calls on a large state, which return before the one outcome that they share.
 
-If there is no time to look at the whole state between such calls, a change by other code would get into their outcome. Each
-then runs a second time at once, on a copy that no other code can reach, and the outcome must equal that copy. That tells
-something only about commands that do the same twice. So no look is left out until a command has repeated, and one that has
-failed to repeat waits for its outcome from then on.
+Such calls may follow each other faster than the time budget of `_stray_changes` lets the whole state be checked. If a check were
+just left out, a change by other code would get into the outcome. So the calls also run on a copy that no other code can reach,
+and the object must equal that copy before the outcome is made.
+
+The copy proves something only for commands that do the same twice. So each command passes these stages:
+
+1. Every check is made. If that exceeds the budget, and the burst lasts long enough, the burst runs on the copy at its end.
+2. If the copy agrees, the burst's commands are repeatable. Later bursts of them may skip checks, and then run each call on the
+   copy at once.
+3. If the copy differs, each later call of those commands waits for its outcome. If checks were skipped, the difference may be a
+   stray change, so it is also the finding object_unsure. The state is stored as the callers saw it.
+
+No I/O happens here.
 """
 from __future__ import annotations
 
@@ -19,32 +28,36 @@ from ._text import Text
 
 
 class Checking(IntEnum):
-    WITHIN_BUDGET = 0
-    OVER_BUDGET = 1
-    SKIPPED = 2
+    """How the whole state has been checked between the calls of a burst."""
+
+    WITHIN_BUDGET = 0  # Every check was made in time, so the copy is not needed.
+    OVER_BUDGET = 1  # Every check was made, although the budget was spent.
+    SKIPPED = 2  # Checks are left out, and each call runs on the copy too.
 
 
 class Burst:
-    """The calls that share one late outcome."""
+    """The present burst, and what earlier bursts have shown about each command."""
 
     def __init__(self, machine: Machine, runner: Runner, notices: Notices) -> None:
         self._machine = machine
         self._runner = runner
         self._notices = notices
-        self._checking = Checking.WITHIN_BUDGET
-        self._repeats: dict[str, bool] = {}  # by the name of a command, once that is known
-        self._first_call_states: dict[Step, bytes | None] = {}  # the state after the first call of each command
+        self._checking = Checking.WITHIN_BUDGET  # This only rises during a burst. `check` and the next burst reset it.
+        self._repeats: dict[str, bool] = {}  # `check` records here whether a command is repeatable. An unknown command has no item.
+        self._first_call_states: dict[Step, bytes | None] = {}  # These are the states after the first call of each command.
         self._copy: object = None
-        self._copy_data: bytes | None = None
+        self._copy_data: bytes | None = None  # This is the encoding of `_copy` while the copy is unchanged, which spares the next load.
         self._copy_blocks = Blocks(machine.codec)
 
     def may_have(self, step: Step) -> bool:
+        """Returns whether a step may be a late call. A command that has failed to repeat may not."""
         return bool(step.name) and self._repeats.get(step.name, True)
 
     def run(self, before: State, steps: list[Step]) -> None:
-        """Begins a burst, or goes on with it. It runs nothing if the steps must wait for an outcome."""
+        """Begins a burst, or goes on with it. Runs nothing if the steps must wait for an outcome."""
         runner = self._runner
         have_repeated = all(self._repeats.get(step.name) for step in [*runner.ahead, *steps])
+        # A command that is not known to repeat could make the copy differ, which would be a false finding after skipped checks.
         if runner.ahead and self._checking is Checking.SKIPPED and not have_repeated:
             return
         runner.baseline.undo_stray_change(thorough=True)
@@ -59,16 +72,19 @@ class Burst:
             runner.run_all([step])
             if step not in runner.ahead:
                 break
-            if self._checking is Checking.SKIPPED:  # a clock or a file has had no time to change
+            if self._checking is Checking.SKIPPED:  # The second run follows at once, so that a clock or a file has no time to change.
                 self._machine.run(self._copy, step)
         if self._checking is not Checking.SKIPPED or runner.baseline.is_affordable():
             runner.baseline.try_encode()
-        if has_new_command:  # a later call may overwrite what it has read from a clock
+        if has_new_command:  # A later call may overwrite what this call has read from a clock, and so hide a difference.
             self._first_call_states[steps[-1]] = runner.baseline.data
         runner.shown = self._machine.target if runner.ahead else None
 
     def check(self, before: State, *, may_learn: bool) -> None:
-        """Is called before the outcome is made."""
+        """Compares the object with the copy. The caller makes the burst's outcome afterwards.
+
+        `may_learn` says that the burst has lasted long enough to show that its commands repeat.
+        """
         if self._checking is Checking.WITHIN_BUDGET or (self._checking is Checking.OVER_BUDGET and not may_learn):
             return
         self._runner.baseline.undo_stray_change(thorough=True)
@@ -81,7 +97,7 @@ class Burst:
         self._checking = Checking.WITHIN_BUDGET
 
     def _handle_spent_budget(self, before: State, *, have_repeated: bool) -> None:
-        """Is called right after a look, so the copy begins without a stray change."""
+        """Skips further checks if all commands are repeatable. A check has just been made, so the copy has no stray change."""
         data = self._runner.baseline.data
         if have_repeated and data is not None:
             self._load_copy(data, before.version)
@@ -103,7 +119,7 @@ class Burst:
         return self._copy_agrees()
 
     def _copy_agrees(self) -> bool:
-        """What reads have cached does not count."""
+        """Returns whether the copy equals the object, apart from caches."""
         machine = self._machine
         self._copy_data = data = self._encode_copy()
         return data is not None and (data == self._runner.baseline.try_encode() or all(map(machine.is_cache, machine.changes(data))))

@@ -1,4 +1,9 @@
-"""Stores the checkpoints that are due, and vouches for them and for those of others."""
+"""Stores the checkpoints that are due, and marks each checkpoint that this program stores or takes as checked.
+
+An earlier module replays commands, and its checkpoint deletes their outcomes from the log. The mark says that a checkpoint agrees
+with the outcomes. If an object has marks, but none for the checkpoint that a program starts from, that is the finding
+object_unsure. So the mark is always written before the checkpoint.
+"""
 from __future__ import annotations
 
 import logging
@@ -10,7 +15,7 @@ from ._remote import Remote
 from ._synchronization import Condition
 from ._text import Text
 
-# After these codes a checkpoint is offered again, with pauses in seconds. Each offer may write to the cards.
+# After these codes a checkpoint is offered again. The pauses, in seconds, are long because each offer may write to the cards.
 NO_ROOM = {"log_full", "disk_full", "state_full"}
 FIRST_ROOM_PAUSE = 1
 LAST_ROOM_PAUSE = 60
@@ -22,33 +27,34 @@ class Checkpoint(NamedTuple):
     lineage: str
     number: int
     text: Text
-    is_stored: bool = False
+    is_stored: bool = False  # The cluster has this checkpoint already, so only the mark is left to write.
 
     def position(self) -> Query:
         return {"lineage": self.lineage, "number": self.number}
 
 
 class Checkpoints:
-    """The guard of `signal` protects the fields."""
+    """The task that sends checkpoints. The guard of the condition protects the fields."""
 
     def __init__(self, remote: Remote, condition: Condition) -> None:
         self._remote = remote
         self._condition = condition
-        self._unsent: Checkpoint | None = None  # the newest one that is due
-        self.last_text: Text | None = None  # of that, also after it is sent
-        self._no_room = False  # the cluster had none for the last one
+        self._unsent: Checkpoint | None = None  # `offer` and `note` set the newest checkpoint to send, and `run` clears it.
+        self.last_text: Text | None = None  # The last offered state stays here, so that the follower need not fetch it once it is stored.
+        self._no_room = False  # The cluster had no room at the last try.
 
     def offer(self, checkpoint: Checkpoint) -> None:
         self._unsent = checkpoint
         self.last_text = checkpoint.text
 
     def note(self, stored: Checkpoint) -> None:
-        """Takes a checkpoint that this program goes on with."""
+        """Notes a stored checkpoint that this program goes on with, so that it is marked as checked."""
         unsent = self._unsent
         if stored.number and (unsent is None or unsent.lineage != stored.lineage or unsent.number < stored.number):
             self._unsent = stored
 
     def are_sent(self) -> bool:
+        """Returns whether nothing is left to wait for. A checkpoint without room does not hold up a start."""
         return self._unsent is None or self._no_room
 
     async def run(self) -> None:
@@ -59,7 +65,9 @@ class Checkpoints:
             assert sending
             code = await store(self._remote, sending)
             with self._condition.guard:
-                self._no_room = code in NO_ROOM  # an object whose commands are at their limit gets no later checkpoint
+                # Such a checkpoint must be repeated: an object whose commands are at their limit gets no later checkpoint that is
+                # due.
+                self._no_room = code in NO_ROOM
                 if self._unsent is sending and not self._no_room and code != "again":
                     self._unsent = None
             self._condition.wake()
@@ -69,7 +77,7 @@ class Checkpoints:
 
 
 async def store(remote: Remote, checkpoint: Checkpoint) -> str:
-    """Returns the code of a refusal, "again" without an answer, or ""."""
+    """Marks and stores a checkpoint. Returns "" for success, "again" for a transient error, or else the code of the refusal."""
     try:
         await remote.mark_checked(checkpoint.position(), checkpoint.text.data)
         if not checkpoint.is_stored:

@@ -1,4 +1,8 @@
-"""The classes that a stored state may name. They come from the running program, and nothing is ever imported."""
+"""The classes that a stored state may name.
+
+Stored data has only the name of a class, without its module. The class comes from `types=`, from the attributes that __init__
+sets, or from the program's own modules. No class is ever imported, so stored data cannot choose code for a program to load.
+"""
 from __future__ import annotations
 
 import os
@@ -29,12 +33,12 @@ def form_of(kind: type) -> str:
 
 
 def name_of(kind: type) -> str:
-    """Leaves out the module, so that a class can move, and a script can be imported."""
+    """Returns the stored name of a class. It lacks the module, so that a class can move, and a script can be imported."""
     return kind.__qualname__.rpartition("<locals>.")[2]
 
 
 def is_own(module: str | None, object_class: type, file: str | None = None) -> bool:
-    """Returns whether a module belongs to the program that has the class `home`, rather than to a library."""
+    """Returns whether a module belongs to the program that has `object_class`, rather than to a library."""
     package = (module or "").partition(".")[0]
     if package in (object_class.__module__.partition(".")[0], "__main__"):
         return True
@@ -43,10 +47,11 @@ def is_own(module: str | None, object_class: type, file: str | None = None) -> b
 
 
 def enclosed(function: FunctionType) -> Iterator[Any]:
+    """Yields the values in the closure of a function."""
     for cell in function.__closure__ or ():
         try:
             yield cell.cell_contents
-        except ValueError:  # the variable has no value yet
+        except ValueError:  # The variable has no value yet.
             continue
 
 
@@ -83,7 +88,10 @@ class Classes:
         return name_of(factory) if isinstance(factory, type) and self.find(name_of(factory)) is factory else None
 
     def _learn_factory(self, name: str, factory: Any) -> None:
-        """Names a factory after the attribute to which __init__ gives it. One with a closure has a state of its own."""
+        """Names a factory after the attribute to which __init__ gives it.
+
+        A function with a closure gets no name, because it has a state of its own that would not be stored.
+        """
         is_stateless = isinstance(factory, (type, partial)) or (isinstance(factory, FunctionType) and not factory.__closure__)
         if not is_stateless or self.name_factory(factory):
             return
@@ -106,7 +114,7 @@ class Classes:
             todo.extend(self._named_by(item))
 
     def _named_by(self, item: Any) -> Iterable[Any]:
-        kind = type(item)  # isinstance would wake the lazy proxies of web frameworks
+        kind = type(item)  # isinstance would wake the lazy proxies of web frameworks.
         if kind is Command:
             return list(item.methods.values())
         if kind is Upgrade:

@@ -1,7 +1,8 @@
 """The stored forms of states and commands.
 
-What JSON keeps is plain JSON, byte for byte as every release writes it. All else has the form of `_typed`, in a
-wrapping that an older module refuses with an error, so that it never goes on with another state.
+A state that JSON keeps unchanged is a JSON object with the attributes, byte for byte as every release writes it. Any other state
+is an array of TYPED and the form of `_typed`. A call with such arguments has NEEDS_TYPES after the method's name. An older module
+refuses both forms with an error, so it never goes on with another state.
 """
 from __future__ import annotations
 
@@ -11,7 +12,7 @@ from typing import Any, NamedTuple
 from . import _json
 from ._classes import Classes
 
-TYPED = "edgeraft-typed-1"  # a plain state is an object, and a typed one is an array that begins with this
+TYPED = "edgeraft-typed-1"
 NEEDS_TYPES = " (with arguments that need a newer edgeraft module)"
 
 
@@ -29,7 +30,7 @@ class Codec:
         self._classes = classes
 
     def encode_state(self, state: dict[str, Any]) -> bytes:
-        """Raises TypeError if the state would not come back as it is."""
+        """Returns the stored form of a state. Raises TypeError if the state would not come back as it is."""
         try:
             _json.check(state, shared=False)
         except TypeError:
@@ -37,7 +38,7 @@ class Codec:
         return _json.dump(state)
 
     def decode_state(self, data: bytes) -> dict[str, Any]:
-        """Raises ValueError, with a reason that begins with "it"."""
+        """Returns the attributes in a stored state. Raises ValueError, with a reason that begins with "it"."""
         state = json.loads(data)
         if isinstance(state, list) and len(state) == 2 and state[0] == TYPED:
             state = self.untyped(state[1])
@@ -46,7 +47,7 @@ class Codec:
         return state
 
     def encode_call(self, name: str, args: tuple[Any, ...], kwargs: dict[str, Any]) -> bytes:
-        """Raises TypeError if an argument would not arrive as it is."""
+        """Returns the entry for a call. Raises TypeError if an argument would not arrive as it is."""
         call: dict[str, Any] = {"call": name, "args": list(args), **({"kwargs": kwargs} if kwargs else {})}
         try:
             _json.check(call, shared=True)
@@ -55,7 +56,10 @@ class Codec:
         return _json.dump(call)
 
     def arguments(self, call: Call) -> tuple[list[Any], dict[str, Any]]:
-        """Returns the arguments of a call. The state may keep plain ones, so they serve once. Raises ValueError."""
+        """Returns the arguments of a call. Raises ValueError.
+
+        The state may keep plain arguments, which are not copied. So each run of a command needs a newly parsed call.
+        """
         if "typed" not in call.fields:
             return list(call.fields.get("args", [])), dict(call.fields.get("kwargs", {}))
         try:
@@ -65,14 +69,15 @@ class Codec:
             raise ValueError(f"it has no list of arguments: {error}") from error
 
     def typed(self, value: Any, *, skip_defaults: bool = False) -> Any:
-        # It is imported only here, because a small device is slow to import the modules of those types.
+        """Returns the typed form of a value. Raises TypeError."""
+        # The import waits until here, because a small device is slow to import the modules of those types.
         from ._typed import Writer
 
         try:
             return Writer(self._classes, skip_defaults=skip_defaults).write(value)
         except (TypeError, MemoryError):
             raise
-        except Exception as error:  # of a program's to_edgeraft
+        except Exception as error:  # A program's to_edgeraft may raise anything.
             raise TypeError(f"a conversion raised {error!r}") from error
 
     def untyped(self, node: Any) -> Any:
@@ -83,12 +88,12 @@ class Codec:
             return Reader(self._classes).read(node)
         except (ValueError, MemoryError):
             raise
-        except Exception as error:  # of a program's classes, or of data that no module has written
+        except Exception as error:  # A program's classes may raise anything, and so may data that no module has written.
             raise ValueError(f"it does not fit the classes of this program: {error!r}") from error
 
 
 def parse_call(data: bytes) -> Call | None:
-    """Returns None for bytes that every program skips."""
+    """Returns the call in a command, or None for bytes that every program skips."""
     try:
         fields = json.loads(data)
         name = str(fields["call"])

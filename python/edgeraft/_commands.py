@@ -1,4 +1,8 @@
-"""The decorators of a replicated object, and the versions of its code."""
+"""The decorators of a replicated object, and the versions of its code.
+
+A command runs with the code of the version that was in force at its place in the log. A call of a command on the original object,
+outside of any command, is refused, because it would change only one program's copy.
+"""
 from __future__ import annotations
 
 import inspect
@@ -7,16 +11,16 @@ from typing import Any, Callable
 
 Method = Callable[..., Any]
 NOT_APPLYING = float("inf")
-TIME_WANTED = -2  # in agreed_ms: the command has asked for a time that it does not have yet
+TIME_WANTED = -2  # agreed_ms has this value once a command has asked for a time that it does not have yet.
 
-# The version of the command that is being applied. A command that calls another one gets that of the same version.
+# This is the version of the running command. A command that calls another command gets the code of the same version.
 applying: ContextVar[float] = ContextVar("edgeraft_version", default=NOT_APPLYING)
 agreed_ms: ContextVar[int] = ContextVar("edgeraft_time_ms")
-replicated: set[int] = set()  # the IDs of the objects that follow a cluster
+replicated: set[int] = set()  # These are the IDs of the objects that follow a cluster.
 
 
 class NeedsTime(BaseException):
-    """Ends a command that runs before its commit, because only the commit gives it a time."""
+    """Ends a command that asks for its time before its commit, because only the commit gives it a time."""
 
 
 class Command:
@@ -47,7 +51,7 @@ class Command:
         return method.__get__(instance, owner)
 
     def __call__(self, instance: object, /, *args: Any, **kwargs: Any) -> Any:
-        """Serves `Base.add(self, n)`."""
+        """Runs the command when it is called through its class, as in `Base.add(self, n)`."""
         return self.__get__(instance)(*args, **kwargs)
 
 
@@ -61,8 +65,8 @@ class Upgrade:
 
 
 def command(method: Method | None = None, *, since: int = 1) -> Any:
-    """Marks a method that changes the state. What it makes of the state in the calling program counts on all
-    devices. `since` is the version of the code that has it first."""
+    """Marks a method that changes the state. What the method makes of the state in the calling program counts on all devices.
+    `since` is the first version of the code that has the method."""
     if method is None:
         return lambda later: Command({since: later})
     return Command({since: method})

@@ -1,4 +1,10 @@
-"""The requests of one worker: it takes a job or a batch under a session, and reports the outcome."""
+"""The requests of one worker: it takes a job or a batch under a session, and reports the outcome.
+
+A session has at most one job or batch, and a repeated take returns the same one. The end of a session counts as a failure of its
+job. So a job that the program never got is given back as unstarted before the session is released, and a take whose answer was
+lost is repeated to find that job. A report of `done` is repeated through any outage, until the worker is closed and its patience
+is over.
+"""
 from __future__ import annotations
 
 import contextlib
@@ -17,33 +23,41 @@ from ._item import Error
 from ._lease import clock
 from ._session import TRY_SECONDS, Backoff, Session, ask, blocking, is_temporary, log
 
-ASK_AGAIN_SECONDS = 5.0  # for which a job that came after a cancelled wait is kept for the next one
+ASK_AGAIN_SECONDS = 5.0  # After a cancelled wait, a job is kept this long for the program's next wait.
 
 
 class Consumer:
-    """Any thread may call `close`. The other methods run in `background`."""
+    """The session and the job of one worker.
+
+    Any thread may call `close`, which sets `closed` and `_give_up`. The other methods run in `background`, and only they change
+    the other private fields.
+    """
 
     def __init__(self, agent: Agent, queue: str, ttl: float | None, limits: Limits, batch_size: int | None) -> None:
         self._agent = blocking(agent)
         self._queue = queue
         self._ttl = ttl
         self._limits = limits
-        self._batch_size = batch_size  # None for a worker that takes single jobs
-        self._attempt: Attempt | None = None  # the last one that may begin
+        self._batch_size = batch_size  # The size is None for a worker that takes single jobs.
+        self._attempt: Attempt | None = None  # This is the last attempt that `begin` has allowed.
         self._session: Session | None = None
-        self._jobs: list[dict[str, Any]] = []  # which the session has
+        # The session has these jobs. A take sets the list, and a report or the loss of the jobs empties it.
+        self._jobs: list[dict[str, Any]] = []
         self._backoff = Backoff(f"a worker of the queue {queue!r}")
-        self._has_worked = False
-        self._is_answered = True  # by the last take, so the session has no job that this object does not know
-        self._is_spare = False  # the program has not got the job, because its wait was cancelled
-        self._give_up = math.inf  # when the tries to report an outcome end
-        self.wait = Wait(0)
+        self._has_worked = False  # The first take that succeeds sets this flag.
+        # This flag is clear from the request of a take until its answer. The session may then have a job that is not in `_jobs`.
+        self._is_answered = True
+        self._is_spare = False  # A cancelled wait sets this flag, because the program has not got the job. The next take clears it.
+        self._give_up = math.inf  # The tries to report an outcome end at this time, which `close` sets.
+        self.wait = Wait(0)  # The worker sets a new wait each time that the program asks for a job.
         self.closed = False
-        self.is_tried = False  # the program has had its chance at the job, so leaving it counts as a failure
+        # The worker sets this flag when the program gets the job, and each take clears it. While it is set, leaving the job
+        # counts as a failure.
+        self.is_tried = False
         self.background = Background(self._at_exit)
 
     def close(self, patience: float = math.inf) -> None:
-        """Takes no further job. The session ends as soon as it has none."""
+        """Stops taking jobs. The session ends as soon as it has no job. Reports are tried for another `patience` seconds."""
         if self.background.is_inherited():
             return
         self._give_up = min(self._give_up, clock() + patience)
@@ -57,6 +71,7 @@ class Consumer:
             self._attempt.stop_after(seconds)
 
     def take(self, wait: Wait) -> Attempt | None:
+        """Waits for a job through outages. Returns None if the wait is over or aborted, or if the worker is closed."""
         self._is_spare = False
         while not self.closed and not wait.aborted.is_set():
             try:
@@ -79,15 +94,15 @@ class Consumer:
             if attempt or not wait.left():
                 return attempt
         if self.closed or not wait.aborted.is_set():
-            self.abandon()  # the session may have got a job, whose answer did not arrive
+            self.abandon()  # The session may have got a job whose answer did not arrive, and would hold that job back.
         return None
 
     def begin(self, attempt: Attempt, wait: Wait) -> bool:
-        """Asks whether the job may run now. If not, the next take finds it again or brings another."""
+        """Asks the agent whether the job may run now. If not, the next take finds the job again or brings another."""
         try:
             self._report(attempt.job, "begin", b"")
         except Error as error:
-            if error.code != "not_found":  # which an agent of release 0.5 answers
+            if error.code != "not_found":  # An agent of release 0.5 lacks this call, and answers not_found.
                 self._postpone(error, wait)
                 return False
         self._attempt = attempt
@@ -107,9 +122,10 @@ class Consumer:
             self.abandon()
 
     def pause_after_cancellation(self, cancelled: Wait) -> None:
-        """Keeps the session after a cancelled wait. A loop around `wait_for` would otherwise write twice in each pass."""
+        """Keeps the session after a cancelled wait. A loop around `wait_for` would otherwise write to the log twice in each pass."""
         self._is_spare = True
         self._end_if_closed()
+        # If the program asks no more, a job that came meanwhile must not stay with this worker.
         if self.wait is cancelled and (self._jobs or not self._is_answered):
             timer = threading.Timer(ASK_AGAIN_SECONDS, self.background.post, [partial(self._abandon_if_last, cancelled)])
             timer.daemon = True
@@ -120,7 +136,7 @@ class Consumer:
             self.abandon()
 
     def finish(self, attempt: Attempt, outcome: str, reason: bytes, patience: float) -> None:
-        """Reports done, fail or return. If that is impossible, the end of the session brings the job back."""
+        """Reports done, fail or return. If the report is impossible, the end of the session brings the job back."""
         self._jobs = []
         try:
             self._report_with_retry(attempt.job, outcome, reason, clock() + patience)
@@ -130,16 +146,17 @@ class Consumer:
                 log.warning("%s of the queue %r is no longer this worker's: %s", attempt.name, self._queue, error)
                 return
             self.abandon()
-            if outcome == "done":  # otherwise the block's own exception is on its way
+            if outcome == "done":  # After any other outcome, an error would hide the block's own exception.
                 raise
         finally:
             attempt.lease.release()
             self._end_if_closed()
 
     def abandon(self) -> None:
-        """Gives up the session and its job. The next take begins a new one."""
+        """Gives up the session and its job. The next take begins a new session."""
         if self._attempt:
             self._attempt.end()
+        # The return comes before the release, because the end of the session would count as a failure of the job.
         if self._jobs and not self.is_tried:
             with contextlib.suppress(Error):
                 self._return_unstarted(self._jobs[0])
@@ -158,7 +175,7 @@ class Consumer:
             self.abandon()
 
     def _is_retryable(self, error: Error) -> bool:
-        """A worker that has begun also waits for the permissions of a new socket."""
+        """Returns whether to wait after an error. A worker that has worked before also waits for the permissions of a new socket."""
         return is_temporary(error) or (self._has_worked and error.code in ("unreachable", "internal"))
 
     def _take_once(self, wait: Wait) -> Attempt | None:
@@ -169,7 +186,7 @@ class Consumer:
         return Attempt(self._agent, self._jobs, self._session.lease(), self._limits) if self._jobs else None
 
     def _recover_answer(self) -> None:
-        """Finds the job that an aborted take may have got. The end of the session would count as its failure."""
+        """Finds the job that an aborted take may have got. The end of the session would otherwise count as its failure."""
         if self._session and not self._session.ended.is_set():
             with contextlib.suppress(Error):
                 self._ask_for_job(self._session, Wait(0))
@@ -186,6 +203,8 @@ class Consumer:
         self._jobs = [taken["job"]] if taken.get("job") else taken.get("jobs") or []
 
     def _report(self, job: dict[str, Any], outcome: str, reason: bytes, **more: str) -> None:
+        # `last` lets the cluster check the whole batch. Otherwise a late report would succeed if another worker had done the
+        # first job.
         if outcome == "done" and "last" in job:
             more["last"] = job["last"]
         ask(self._agent, "POST", route("queues", self._queue, outcome), {"id": job["id"], "receipt": job["receipt"], **more}, reason)
@@ -194,7 +213,7 @@ class Consumer:
         try:
             self._report(job, "return", b"", started="false")
         except Error as error:
-            if error.code != "bad_request":  # which an agent of release 0.5 answers
+            if error.code != "bad_request":  # An agent of release 0.5 does not know `started`, and answers bad_request.
                 raise
             self._report(job, "return", b"")
 

@@ -3,14 +3,14 @@ from __future__ import annotations
 
 from ._text import Change
 
-ANCHOR_BYTES = 32  # that must match before a range begins
-MAX_PIECES = 10_000  # bounds the time; the rest is taken as new
+ANCHOR_BYTES = 32  # This many bytes must match before a range of old bytes begins.
+MAX_PIECES = 10_000  # The limit bounds the time. After this many pieces, the rest is taken as new.
 
 
 def diff(old: bytes, new: bytes) -> Change:
     change: Change = []
-    source = 0  # in old
-    done = 0  # of new
+    source = 0  # This is the offset in `old`.
+    done = 0  # The change covers this many bytes of `new`.
     while done < len(new):
         same = _common(old, source, new, done)
         if same:
@@ -18,6 +18,7 @@ def diff(old: bytes, new: bytes) -> Change:
             source += same
             done += same
         source, resumed = _next_match(old, source, new, done) if len(change) < MAX_PIECES else (len(old), len(new))
+        # The match may begin before its anchor, so it is extended backwards.
         while resumed > done and source > 0 and old[source - 1] == new[resumed - 1]:
             source -= 1
             resumed -= 1
@@ -28,7 +29,10 @@ def diff(old: bytes, new: bytes) -> Change:
 
 
 def _next_match(old: bytes, source: int, new: bytes, done: int) -> tuple[int, int]:
-    """Returns where both go on alike, or their ends. It looks nearby first, because states repeat themselves."""
+    """Returns the offsets at which `old` and `new` go on alike, or their ends.
+
+    The search begins nearby, because a state repeats itself and a far match is probably the wrong one.
+    """
     skip = 0
     while done + skip + ANCHOR_BYTES <= len(new):
         reach = 16 * skip * skip + skip
@@ -40,7 +44,7 @@ def _next_match(old: bytes, source: int, new: bytes, done: int) -> tuple[int, in
 
 
 def _common(old: bytes, source: int, new: bytes, done: int) -> int:
-    """Returns for how many bytes both agree. The loops over bytes run in C."""
+    """Returns for how many bytes `old` and `new` agree from the given offsets. The loops over bytes run in C."""
     view = memoryview(new)[done:]
     same = 0
     size = 1 << min(len(view).bit_length(), 16)

@@ -1,8 +1,9 @@
-"""Judges a stored checkpoint. No I/O happens here.
+"""Judges a stored checkpoint against the ledger.
 
-Nearly every checkpoint is a copy of the ledger's bytes. But an earlier module stores what its own runs have made, and a
-program stores a checkpoint in place of an outcome that has no room. Starting programs begin with such a checkpoint, so the
-running ones must take it too, or replace it. If it contradicts what they have shown, that is a finding.
+Nearly every checkpoint is a copy of the ledger's bytes. But an earlier module stores what its own runs have made, and a program
+stores a checkpoint in place of an outcome that has no room. Starting programs begin with such a checkpoint, so the running
+programs must take it too, or replace it. A checkpoint that contradicts what a program has shown is a dispute, and becomes the
+finding object_unsure. No I/O happens here.
 """
 from __future__ import annotations
 
@@ -22,17 +23,21 @@ class Verdict(Enum):
 
 
 def judge(ledger: Ledger, number: int, checksum: str, *, may_replace: bool) -> Verdict:
-    """A program replaces no two checkpoints in a row, or two programs could do so forever."""
+    """Decides what to do with a checkpoint.
+
+    The caller passes `may_replace=False` after a differing checkpoint, or two programs could replace each other's forever.
+    """
     if ledger.sum_at(number) == checksum:
         return Verdict.AGREES
     if number > ledger.settled:
         return Verdict.COVER
     steps = ledger.steps(ledger.checkpoint, ledger.settled)
-    is_theirs = any(map(is_from_earlier_module, steps)) and not any(step.settles for step in steps)  # the caller's code decides
+    # If only an earlier module has called, its checkpoint wins, because the caller's code decides.
+    is_theirs = any(map(is_from_earlier_module, steps)) and not any(step.settles for step in steps)
     return Verdict.REPLACE if steps and may_replace and not is_theirs else Verdict.RELOAD
 
 
 def contradicts(machine: Machine, ledger: Ledger, shown: tuple[int, State], stored: tuple[int, State]) -> bool:
-    """Compares two states, each with its number. It brings the earlier one up to the later. Caches do not count."""
+    """Returns whether two states, each with its number, differ in more than caches after the earlier has caught up."""
     (start, earlier), (end, later) = sorted([shown, stored], key=lambda each: each[0])
     return rerun(machine, earlier, ledger.steps(start, end), later) is None

@@ -1,4 +1,4 @@
-"""Durations. Each one that a program gives passes `to_seconds`, so the rest of the module has only seconds."""
+"""Durations. Every duration that a program gives passes `to_seconds`, so the rest of the module has only seconds."""
 from __future__ import annotations
 
 from datetime import timedelta
@@ -16,7 +16,7 @@ def to_seconds(duration: None, name: str) -> None: ...
 
 
 def to_seconds(duration: Duration | None, name: str) -> float | None:
-    """Converts the argument of a call. The name of its parameter is for the error."""
+    """Converts an argument to seconds. `name` is the name of the parameter, for the error."""
     if duration is None or isinstance(duration, int):
         return duration
     if isinstance(duration, timedelta):

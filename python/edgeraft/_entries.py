@@ -1,7 +1,18 @@
-"""The entries in the log of an object, as docs/reference/object-rules.md describes them. They are stored, so they never change.
+"""The entries in the log of an object. They are stored, so their formats never change.
 
-Every program must read an entry alike. So its first bytes decide whether it is a step, and nothing here depends on the
-program's classes or on the limits of its interpreter.
+Every program must read an entry alike, or the ledgers would differ. So the first bytes decide what an entry is, and nothing here
+depends on the program's classes or on the limits of its interpreter.
+
+- REQUEST asks the running programs to store a checkpoint.
+- An entry that begins with OUTCOMES lists outcomes. Malformed outcomes are skipped.
+- An end marker begins in the same way. It names a program that has ended, and has returned no result of its open calls.
+- An entry that begins with PART is a piece of a long list of outcomes, after compression with zlib. Its head is `edgeraft-part
+  LAST NAME PLACE/TOTAL` and a space.
+- An entry that begins with SEAL has a state checksum for modules that replay commands; see `_seals`.
+- Any other entry is a step. A step that is no call changes nothing, except that its outcome may store new attributes.
+
+A call is `{"call":"deposit","args":["ann",5],"kwargs":{}}`. A program adds the fields `id` and `settles` to its own calls. A call
+may also carry its own outcome in the field `outcome`, without `first` and `steps`.
 """
 from __future__ import annotations
 
@@ -16,45 +27,46 @@ from . import _json
 from ._codec import NEEDS_TYPES
 from ._text import Change
 
-REQUEST = b'{"edgeraft":"checkpoint"}'  # asks the programs to store their state
+REQUEST = b'{"edgeraft":"checkpoint"}'
 SEAL = b'{"edgeraft":"seal",'
-LOAD = b'{"edgeraft":"load"}'  # a step whose outcome has what the sender's code adds to a state as it loads it
+LOAD = b'{"edgeraft":"load"}'  # The outcome of this step stores what the sender's code adds to a state that it loads.
 OUTCOMES = b'{"edgeraft":"outcome",'
-END_MARKER = OUTCOMES + b'"ended":'  # no caller of the named program has seen a result of its open steps
+END_MARKER = OUTCOMES + b'"ended":'
 PART = b"edgeraft-part "
 PART_HEAD = re.compile(rb"edgeraft-part ([0-9]{1,20}) ([0-9a-f]{16}) ([0-9]{1,9})/([0-9]{1,9}) ")
-PART_HEAD_BYTES = 72
-MAX_UNPACKED_BYTES = 32 << 20
-NO_TIME = -1  # of a step that is not committed yet
+PART_HEAD_BYTES = 72  # This is the length of the longest head that PART_HEAD matches.
+MAX_UNPACKED_BYTES = 32 << 20  # The limit keeps a small compressed entry from filling the memory.
+NO_TIME = -1  # A step has this time while it is not committed yet.
 
-_decoder = json.JSONDecoder(parse_int=lambda digits: int(digits[:24]))  # some interpreters refuse very long numbers
+# Some interpreters refuse very long numbers. Without the cut, they would miss an outcome that other interpreters find.
+_decoder = json.JSONDecoder(parse_int=lambda digits: int(digits[:24]))
 
 
 class Settles(IntEnum):
-    """Who settles a step."""
+    """Who is expected to settle a step. The values are stored in the field `settles`."""
 
-    ANYONE = 0
-    SENDER = 1
-    SENDER_LATER = 2  # which may have returned the result already
+    ANYONE = 0  # The step has no sender that adds outcomes, as with curl or an earlier module.
+    SENDER = 1  # The sender returns the result only after the outcome counts.
+    SENDER_LATER = 2  # The sender may have returned the result before the outcome.
 
 
 class Outcome(NamedTuple):
-    """What some steps in a row have made of a state."""
+    """What consecutive steps have made of a state. The field names are stored."""
 
-    first: int  # the number of the first step
-    steps: int  # their checksum, because a restore hands out numbers again
-    before: str  # the checksum of the state
+    first: int  # This is the number of the first step.
+    steps: int  # The checksum of the steps is needed because a restore hands out numbers again.
+    before: str  # `before` and `after` are checksums of the state; see `_text`.
     after: str
     change: Change
-    results: list[str]  # one for each step; "" if it cannot be stored
+    results: list[str]  # Each step has one text, in the form of `_results.record`.
 
 
 class Part(NamedTuple):
-    """A piece of outcomes that do not fit into one entry."""
+    """A piece of a list of outcomes that does not fit into one entry."""
 
-    last: int  # the number of their last step
-    name: bytes
-    place: int
+    last: int  # This is the number of the last step of the outcomes.
+    name: bytes  # All pieces of one list have the same random name.
+    place: int  # The first piece has place 1.
     total: int
     data: bytes
 
@@ -65,18 +77,19 @@ class Step:
     def __init__(self, number: int, time_ms: int, version: int, data: bytes, *, switches_to: int = 0) -> None:
         self.number = number
         self.time_ms = time_ms
-        self.version = version  # in force before it
+        self.version = version  # This version is in force before the step.
         self.switches_to = switches_to
         self.data = data
         fields = _fields(data)
-        self.name = str(fields.get("call", "")).removesuffix(NEEDS_TYPES)  # of the method
-        self.sender = str(fields.get("id", ""))  # the name of a program, a dot, and a number
+        self.name = str(fields.get("call", "")).removesuffix(NEEDS_TYPES)  # The name of the method is "" if the step is no call.
+        self.sender = str(fields.get("id", ""))  # A sender is the name of a program, a dot, and a number.
         self.settles = next((who for who in Settles if who == fields.get("settles")), Settles.ANYONE)
-        self.outcomes: list[Outcome] = []  # that begin with it and are not judged yet, in the order of the log
-        self.parts: dict[bytes, dict[int, bytes]] = {}  # of outcomes that end with it
-        self.is_offered = False  # an entry of its own has an outcome for it
-        self.is_replay = False  # it was committed before this program had caught up
-        self.arrived = 0.0  # by this program's clock
+        # The ledger keeps here the outcomes that begin with this step and are not judged yet, in the order of the log.
+        self.outcomes: list[Outcome] = []
+        self.parts: dict[bytes, dict[int, bytes]] = {}  # The ledger collects here the pieces of outcomes that end with this step.
+        self.is_offered = False  # The ledger sets this flag when a later entry has an outcome that includes this step.
+        self.is_replay = False  # The view sets this flag if the step was committed before this program had caught up.
+        self.arrived = 0.0  # The view sets the time of arrival, by this program's clock.
         if isinstance(fields.get("outcome"), dict):
             own = _outcome({**fields["outcome"], "first": number, "steps": steps_sum([self])})
             self.outcomes = [own] if own and len(own.results) == 1 else []
@@ -91,6 +104,7 @@ def is_step(data: bytes) -> bool:
 
 
 def steps_sum(steps: Iterable[Step]) -> int:
+    """Returns the CRC-32 over the steps. Each counts as the version to which it switches or 0, a space, its bytes and a newline."""
     checksum = 0
     for step in steps:
         checksum = zlib.crc32(b"%d %s\n" % (step.switches_to, step.data), checksum)
@@ -98,6 +112,7 @@ def steps_sum(steps: Iterable[Step]) -> int:
 
 
 def with_fields(entry: bytes, fields: dict[str, Any]) -> bytes:
+    """Adds fields at the end of an entry that is a JSON object with at least one field."""
     return entry[:-1] + b"," + _json.dump(fields)[1:]
 
 
@@ -118,13 +133,13 @@ def encode_outcomes(outcomes: list[Outcome], last: int, name: str, entry_bytes: 
 
 
 def parse_outcomes(entry: bytes) -> list[Outcome]:
-    """Leaves out those that are malformed."""
+    """Returns the well-formed outcomes in an entry."""
     listed = _fields(entry).get("outcomes")
     return [outcome for outcome in map(_outcome, listed) if outcome] if isinstance(listed, list) else []
 
 
 def parse_end_marker(entry: bytes) -> str:
-    """Returns the name of the program that has ended, or ""."""
+    """Returns the name of the program in an end marker, or "" for any other entry."""
     return str(_fields(entry).get("ended", "")) if entry.startswith(END_MARKER) else ""
 
 
@@ -136,6 +151,7 @@ def parse_part(entry: bytes) -> Part | None:
 
 
 def unpack(pieces: Iterable[bytes]) -> bytes:
+    """Joins and decompresses pieces. Damaged data gives bytes in which `parse_outcomes` finds nothing."""
     try:
         return zlib.decompressobj().decompress(b"".join(pieces), MAX_UNPACKED_BYTES)
     except zlib.error:

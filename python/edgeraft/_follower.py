@@ -1,4 +1,10 @@
-"""Reads the stream of an object, in one process."""
+"""Reads the stream of an object in one process, and passes its lines to the view and to the hooks.
+
+The stream resumes after any transient error. Any other error of a task ends the object, and every caller gets it. The stream
+announces a stored checkpoint only by its number and hash. The follower fetches the bytes only if it does not have them, and only
+after it has read all outcomes that were committed before the checkpoint. Otherwise a checkpoint would seem to differ just because
+this program is behind.
+"""
 from __future__ import annotations
 
 import contextlib
@@ -26,8 +32,8 @@ from ._settler import ENTRY_BYTES, Settler
 from ._synchronization import Condition
 from ._text import Text
 
-POLL_SECONDS = 1  # an agent of release 0.4 does not tell of stored checkpoints
-# These errors end an object without a fault of its program.
+POLL_SECONDS = 1  # An agent of release 0.4 does not announce stored checkpoints, so it is asked at this interval.
+# These errors are no fault of the program, so they end an object without the finding object_stopped.
 NO_FAULT = {"closed", "not_found", "unreachable", "conflict", "removed"}
 
 Event = dict[str, Any]
@@ -38,12 +44,14 @@ class Stored(NamedTuple):
 
     number: int
     sha256: str
-    horizon: int  # the stream has brought all outcomes that were committed before it, once it has come to this number
+    horizon: int  # At this number, the stream has brought all outcomes that were committed before the checkpoint.
 
 
 class Follower:
-    """One task reads the stream, one settles steps, and one stores checkpoints. The guard of `signal` protects the
-    machine, the keeper and all fields."""
+    """One task reads the stream, one settles steps, and one stores checkpoints.
+
+    The guard of `condition` protects the machine, the view and the fields.
+    """
 
     def __init__(self, agent: Agent, remote: Remote, machine: Machine, listener: Listener, stale: bool) -> None:
         self._agent = agent
@@ -56,11 +64,13 @@ class Follower:
         self.view = LedgerView(machine, remote.accepted, has_hook=listener.on_command is not None)
         self.settler = Settler(remote, machine, self.view, self.condition)
         self.checkpoints = Checkpoints(remote, self.condition)
-        self.task: object = None  # the thread or task that reads
-        self.has_state = False  # since the last checkpoint, it has all that this device had
-        self.caught_up = False  # since the last checkpoint, a leader has confirmed that
-        self._stored: Stored | None = None
-        self._is_recent_agent = True  # an agent of release 0.4 refuses some parameters
+        self.task: object = None  # This thread or task reads the stream and runs the hooks.
+        # `_catch_up` sets these two flags, and a reload from a checkpoint clears them. `has_state` says that the view has had all
+        # that this device had. `caught_up` says that a leader has confirmed that, so it implies `has_state`.
+        self.has_state = False
+        self.caught_up = False
+        self._stored: Stored | None = None  # A `stored` line or `note_shown` sets this field. The comparison or a reload clears it.
+        self._is_recent_agent = True  # This flag is cleared when the agent refuses a parameter, as release 0.4 does.
         self._answer: Answer | None = None
         self._stops: dict[str, Callable[[], object]] = {}
 
@@ -77,7 +87,7 @@ class Follower:
             stop()
 
     def disown(self) -> None:
-        """Lets go of the parent's stream in a forked child, so that the agent notices the parent's end."""
+        """Closes the parent's stream in a forked child, so that the agent notices the parent's end."""
         if self._answer:
             self._answer.disown()
 
@@ -89,7 +99,7 @@ class Follower:
                 return
             self._stored = Stored(shown["checkpoint"], "", shown["number"])
         if self._answer:
-            self._answer.interrupt()  # the next stream has a line at once
+            self._answer.interrupt()  # The next stream has a line at once, which starts the comparison.
 
     async def tell_finding(self) -> None:
         with self.condition.guard:
@@ -101,9 +111,9 @@ class Follower:
         async def guarded() -> None:
             try:
                 await task()
-            except (Exception, SystemExit) as failure:  # every caller gets it
+            except (Exception, SystemExit) as failure:  # Every caller gets the failure.
                 if isinstance(failure, SystemExit) and threading.current_thread() is threading.main_thread():
-                    raise  # from a signal handler, so the program ends and `Settler.part` is still to come
+                    raise  # A signal handler ends the program, and `Settler.record_at_end` must still find the object open.
                 error = failure if isinstance(failure, Error) else Error("internal", f"the object has stopped: {failure!r}")
                 if not self.condition.ended and error.code not in NO_FAULT:
                     await self._remote.report(error)
@@ -134,7 +144,7 @@ class Follower:
                 if not self._agent.is_transient(error):
                     raise
             self.settler.is_current = False
-            self._is_recent_agent = True  # the next agent may be a newer one
+            self._is_recent_agent = True  # The agent may come back upgraded.
             await self._io.sleep(pause * random.uniform(0.5, 1))
             pause = min(2 * pause, LAST_PAUSE / 5)
 
@@ -151,7 +161,7 @@ class Follower:
         return await self._agent.open("GET", self._remote.path + "/follow", query, clock() + self._agent.timeout)
 
     async def _take(self, answer: Answer) -> bool:
-        """Returns True if the object is to be followed anew at once."""
+        """Takes the lines of one connection. Returns True if the object is to be followed anew at once."""
         async for event, data in _whole_events(answer):
             kind = event["kind"]
             if self.condition.ended:
@@ -173,7 +183,7 @@ class Follower:
         return False
 
     def _knows(self, number: int, sha256: str) -> bool:
-        """Takes a stored checkpoint if its bytes are at hand."""
+        """Takes a stored checkpoint if this program has its bytes. Returns whether the checkpoint has been judged by now."""
         view = self.view
         with self.condition.guard:
             checksum = view.ledger.sum_at(number)
@@ -185,7 +195,7 @@ class Follower:
             return number <= view.compared
 
     async def _compare(self, stored: Stored) -> Verdict | None:
-        """Fetches a checkpoint beside the stream, unless the outcomes up to its horizon explain it."""
+        """Fetches and judges a stored checkpoint, unless the outcomes up to its horizon explain it."""
         verdict = None
         if not self._knows(stored.number, stored.sha256):
             if self.view.ledger.number < stored.horizon:
@@ -194,7 +204,8 @@ class Follower:
                 async for event, data in _whole_events(answer):
                     if event["kind"] == "checkpoint":
                         break
-            if (event.get("lineage"), event["number"]) == (self.view.lineage, stored.number):  # or the stream tells of a later one
+            # If not, the stream will announce a later checkpoint.
+            if (event.get("lineage"), event["number"]) == (self.view.lineage, stored.number):
                 verdict = await self._take_checkpoint(event, data)
         self._stored = None
         return verdict
@@ -213,12 +224,14 @@ class Follower:
                 self.caught_up = False
                 self.settler.is_current = False
         await self.tell_finding()
-        if is_news and verdict is not Verdict.REPLACE:  # after the finding, so that no crash hides it
+        # The mark as checked comes after the finding, or a crash between them would hide the dispute.
+        if is_news and verdict is not Verdict.REPLACE:
             with self.condition.guard:
                 self.checkpoints.note(Checkpoint(event["lineage"], number, text, is_stored=True))
         if verdict is Verdict.RELOAD:
             await self._listener.checkpoint(event["lineage"], number)
-        elif verdict is Verdict.REPLACE and view.ledger.number == number:  # the replacement needs a later number
+        # The replacement needs a later number, so an empty entry makes one.
+        elif verdict is Verdict.REPLACE and view.ledger.number == number:
             with contextlib.suppress(Error):
                 await self._remote.append_note(encode_outcomes([], 0, "", ENTRY_BYTES)[0])
         elif settled_results:
@@ -227,7 +240,7 @@ class Follower:
         return verdict
 
     async def _settle(self) -> None:
-        """Applies the outcomes that count by now."""
+        """Applies the outcomes that count by now. The hook runs after each outcome, so that it reads the state at that outcome."""
         while True:
             with self.condition.running():
                 settled_results = self.view.settle(clock())
@@ -244,7 +257,7 @@ class Follower:
     async def _tell(self, settled_results: SettledResults) -> None:
         if not self._listener.on_command:
             return
-        self.condition.wake()  # the callers do not wait for the hook
+        self.condition.wake()  # The callers need not wait for the hook.
         for place, step in enumerate(settled_results.steps):
             call = parse_call(step.data)
             if call is None or self._listener.has_heard(step.number):
@@ -260,7 +273,7 @@ class Follower:
 
     async def _catch_up(self, *, confirmed: bool) -> None:
         view = self.view
-        if confirmed and view.ledger.version < self._machine.newest:  # a restore has brought back an earlier version
+        if confirmed and view.ledger.version < self._machine.newest:  # A restore has brought back an earlier version.
             await self._remote.open()
         with self.condition.guard:
             view.load()
@@ -274,7 +287,7 @@ class Follower:
 
 
 async def _whole_events(answer: Answer) -> AsyncIterator[tuple[Event, bytes]]:
-    """Yields each line of a stream with its bytes, and a checkpoint when it is complete."""
+    """Yields each line of a stream with its bytes. The lines of a checkpoint are joined."""
     pieces = []
     async for event in answer.events():
         pieces.append(data_of(event))

@@ -1,4 +1,8 @@
-"""What the source of a method shows about its writes. A read that may write is checked at each call, however large the state is."""
+"""The footprint of a method: the attributes that its source writes and uses.
+
+`_reads` checks a read that may write at each call, however large the state is. The footprints of the commands tell a cache from
+data. The analysis goes by names, so it can miss a write. Such a write is found only by a comparison of the state.
+"""
 from __future__ import annotations
 
 import ast
@@ -10,28 +14,29 @@ from ._source import CONSTRUCTORS, Source, Walk, names_in
 
 FILLING_METHODS = {"update", "append", "extend", "add", "insert", "setdefault"}
 CHANGING_METHODS = FILLING_METHODS | {"pop", "popitem", "remove", "discard", "clear", "sort", "reverse", "appendleft", "popleft", "move_to_end"}
-CHANGING_FUNCTIONS = {"heappush", "heappop", "heapify", "insort", "shuffle", "setattr"}  # of their first argument
-PASSING_ON = CHANGING_METHODS | {"get"}  # the calls whose result may be a part of what they are called on
-SELF = "."  # in place of an attribute: the object itself
+CHANGING_FUNCTIONS = {"heappush", "heappop", "heapify", "insort", "shuffle", "setattr"}  # These functions change their first argument.
+PASSING_ON = CHANGING_METHODS | {"get"}  # The result of these methods may be a part of the value that they are called on.
+SELF = "."  # This mark stands for the object itself, in place of an attribute.
 
 
 class Write(NamedTuple):
-    attribute: str  # of self; "" if that is unknown
+    attribute: str  # This attribute of self is changed. The name is "" if it is unknown.
     function: str
-    fills: bool  # it does more than to empty or reset it
+    fills: bool  # The write does more than empty or reset the attribute.
     stores_argument: bool
 
 
 class Footprint(NamedTuple):
-    writes: frozenset[str]  # attributes
-    fills: frozenset[tuple[str, str]]  # those that it does not just empty or reset, each with the function that does so
-    uses: frozenset[str] | None  # the attributes of anything, except where it empties them; None if its code is not all known
-    is_setter: bool | None  # it always returns the same, or only stores its arguments; None without source
+    writes: frozenset[str]  # The method may change these attributes.
+    fills: frozenset[tuple[str, str]]  # Each pair has an attribute that is not just emptied or reset, and the function that fills it.
+    # The method names these attributes, of any value, other than to empty them. None means that its code is not all known.
+    uses: frozenset[str] | None
+    is_setter: bool | None  # The method always returns the same, or only stores its arguments. None means that it has no source.
 
 
 def footprint_of(object_class: type, member: object, version: int, sources: dict[str, Source]) -> Footprint:
-    """Looks at a member of a class, and at the program's code that it uses."""
-    walk = Walk(object_class, version if isinstance(member, Command) else 0, sources)  # a read cannot run a command
+    """Returns the footprint of a member of a class, including the program's code that the member uses."""
+    walk = Walk(object_class, version if isinstance(member, Command) else 0, sources)  # A read cannot run a command.
     walk.code(member)
     writes = [write for function in walk.functions if function.name not in CONSTRUCTORS for write in _writes(function)]
     nodes = [node for function in walk.functions for node in ast.walk(function)]

@@ -1,7 +1,7 @@
 """Keeps signal handlers out of commands, and the children of commands out of the module.
 
-Python runs a handler anywhere in the main thread, which has a blocking program's calls and all tasks of asyncio. A command
-would take the handler's exception for its own, and half of its changes would be stored.
+Python runs a handler anywhere in the main thread, which has a blocking program's calls and all tasks of asyncio. A command would
+take the handler's exception for its own, and half of the command's changes would be stored.
 """
 from __future__ import annotations
 
@@ -19,37 +19,37 @@ SIGNALS = sorted(map(int, signal.valid_signals()))
 
 @contextlib.contextmanager
 def deferred() -> Iterator[None]:
-    """Runs the handlers of the signals that arrive meanwhile at its end."""
-    is_main = threading.get_ident() == threading.main_thread().ident  # current_thread would register a foreign thread for good
+    """Defers the handlers of the signals that arrive during a block until the block ends."""
+    is_main = threading.get_ident() == threading.main_thread().ident  # current_thread would register a foreign thread for good.
     numbers = SIGNALS if is_main else []
     handlers = {number: handler for number in numbers if callable(handler := signal.getsignal(number))}
     arrived: dict[int, FrameType | None] = {}
-    deferring = 0  # the process that does
+    deferring = 0  # This is the ID of the process that defers, or 0 while the handlers are exchanged.
 
     def note(number: int, frame: FrameType | None) -> None:
         if deferring == os.getpid():
             arrived[number] = frame
-        else:  # the handlers are being exchanged, or a command has forked
+        else:  # The handlers are being exchanged, or a command has forked.
             handlers[number](number, frame)
 
     try:
-        with contextlib.suppress(ValueError):  # a server that embeds Python may call a thread the main one that gets no signals
+        with contextlib.suppress(ValueError):  # A server that embeds Python may have a main thread that gets no signals.
             for number in handlers:
                 signal.signal(number, note)
         deferring = os.getpid()
         yield
     finally:
         deferring = 0
-        with contextlib.ExitStack() as pending:  # it runs all, even if one raises an exception
+        with contextlib.ExitStack() as pending:  # The stack runs all handlers, even if one raises an exception.
             for number, frame in reversed(arrived.items()):
                 pending.callback(handlers[number], number, frame)
             for number, handler in handlers.items():
-                if signal.getsignal(number) is note:  # or a command has set another one
+                if signal.getsignal(number) is note:  # A handler that a command has set must stay.
                     signal.signal(number, handler)
 
 
 class EndingChildren:
-    """Ends a process that a command has forked when it leaves the command, or it would commit the call too."""
+    """Ends a process that a command has forked when the process leaves the command. Otherwise it would commit the call too."""
 
     def __enter__(self) -> None:
         self._parent = os.getpid()

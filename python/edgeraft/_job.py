@@ -14,7 +14,10 @@ from ._taken import AsyncTaken, BlockingTaken, Taken
 
 
 def encode(value: Value) -> bytes:
-    """Text gets quotes only where it would pass for JSON, so that a shell script reads it as it was put."""
+    """Returns the stored form of a value.
+
+    Text gets quotes only where it would pass for JSON, so that a shell script reads it as it was put.
+    """
     if isinstance(value, (bytes, bytearray, memoryview)):
         return bytes(value)
     if type(value) is str:
@@ -50,15 +53,16 @@ class JobInfo:
     def __init__(self, job: dict[str, Any]) -> None:
         self.queue: str = job["queue"]
         self.id: int = job["id"]
-        self.state: str = job["state"]  # scheduled, waiting, running, paused or failed
+        self.state: str = job["state"]  # The state is scheduled, waiting, running, paused or failed.
         self.attempts: int = job.get("attempts", 0)
         self.device: str = job.get("device", "")
-        self.error: str = job.get("error", "")  # of the last attempt that failed
+        self.error: str = job.get("error", "")  # This is the reason of the last attempt that failed.
         self.ordered: bool = job.get("ordered", False)
-        self.age: float = job.get("age_ms", 0) / 1000  # since its put, or since the time for which it was scheduled
+        # The age counts from the put, or from the time for which the job was scheduled.
+        self.age: float = job.get("age_ms", 0) / 1000
         self.running_for = _seconds(job.get("running_ms"))
-        self.due_in = _seconds(job.get("due_in_ms"))  # until a scheduled or paused job may begin
-        self.within = _seconds(job.get("within_ms"))  # the age at which it is set aside
+        self.due_in = _seconds(job.get("due_in_ms"))  # A scheduled or paused job may begin after this time.
+        self.within = _seconds(job.get("within_ms"))  # The job is set aside at this age.
         self.data = data_of(job)
         self.value: Any = decode(self.data)
 
@@ -73,14 +77,17 @@ class TakenJob(JobInfo, Taken):
 
 
 class Job(TakenJob, BlockingTaken):
-    """A job for `with`. It is done when the block ends, and fails with an Exception or sys.exit(1). KeyboardInterrupt
-    and sys.exit(0) return it to the queue. `lost` is set when the work has to stop, as when the job was dropped or
-    another worker may soon get it. A block that has seen that also returns the job, or fails it after `max_time`."""
+    """A job for `with`.
+
+    The job is done when the block ends, and fails with an Exception or sys.exit(1). KeyboardInterrupt and sys.exit(0) return it
+    to the queue. `lost` is set when the work has to stop, as when the job was dropped or another worker may soon get it. A block
+    that has seen `lost` also returns the job, or fails it after `max_time`.
+    """
 
 
 class AsyncJob(TakenJob, AsyncTaken):
-    """`Job` for `async with`. A cancellation returns it to the queue. After `max_time` the block is cancelled, and
-    raises TimeoutError."""
+    """`Job` for `async with`. A cancellation returns the job to the queue. After `max_time` the block is cancelled, and raises
+    TimeoutError."""
 
 
 class TakenBatch(Taken):
@@ -99,7 +106,7 @@ class TakenBatch(Taken):
 
 
 class Batch(TakenBatch, BlockingTaken):
-    """Jobs for one `with`, which ends for all of them as that of a `Job` does. A failure counts against none of
+    """Several jobs for one `with` block, whose end counts for all of them as for a `Job`. A failure counts against none of
     several jobs, and each of them then comes in a batch of its own."""
 
 

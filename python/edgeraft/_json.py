@@ -19,7 +19,7 @@ def encode(value: Any) -> bytes:
 
 
 def dump(value: Any) -> bytes:
-    """Is `encode` for a value that has passed `check`."""
+    """Returns the JSON of a value that has passed `check`."""
     try:
         return _compact(value).encode()
     except ValueError as error:
@@ -27,8 +27,11 @@ def dump(value: Any) -> bytes:
 
 
 def check(value: Any, *, shared: bool) -> None:
-    """Raises TypeError if JSON would change a value. Unless `shared`, a list or dict may occur only once, because
-    JSON makes two of it. It goes level by level, so that the loops over all values run in C."""
+    """Raises TypeError if JSON would change a value.
+
+    Unless `shared`, a list or dict may occur only once, because JSON would make two of it. The check goes level by level, so that
+    the loops over all values run in C.
+    """
     level = [value]
     seen: set[int] = set()
     for _ in range(MAX_DEPTH):

@@ -1,4 +1,8 @@
-"""Until when a lock is safe to use. The clock decides, so it does not matter whether the renewing task gets to run."""
+"""Until when a lock or a job is safe to use.
+
+The clock decides, so a lease runs out even if the renewing task never gets to run. Once a process has found a lease lost, the
+lease stays lost there.
+"""
 from __future__ import annotations
 
 import mmap
@@ -7,27 +11,32 @@ import time
 
 from ._duration import Duration, to_seconds
 
-TICK = 0.1  # seconds; 32 bits of them last 13 years, and a small processor writes those at once
-LONGEST_WAIT = 1.0  # seconds between two looks at the clock, so that a device notices that it was suspended
+# Renewals are counted in ticks of this many seconds. 32 bits of ticks last 13 years, and a small processor writes 32 bits at
+# once, so a reader needs no lock.
+TICK = 0.1
+LONGEST_WAIT = 1.0  # A wait checks the clock after at most this many seconds, so that it notices that the device was suspended.
 
 
 def clock() -> float:
-    """Seconds that also count while the device is suspended."""
+    """Returns a monotonic time in seconds, which also counts while the device is suspended."""
     return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 
 class Lease:
-    """The time of one tenure. Forked children share its memory, and so see the renewals and the end."""
+    """The time of one tenure or attempt. Forked children share the lease's memory, and so see the renewals and the end."""
 
     def __init__(self, until: float) -> None:
         self._first_until = until
-        # The ticks that renewals have added, 1 after the end, and 1 once the program has seen the loss.
+        # The cells are shared with forked children, and are never cleared:
+        # - `extend` sets cell 0 to the ticks that renewals have added;
+        # - `end` sets cell 1;
+        # - `tell` sets cell 2 once the program has seen the loss.
         self._cells = memoryview(mmap.mmap(-1, 12)).cast("I")
-        self._ran_out = False
-        self._released = False
+        self._ran_out = False  # `is_lost` sets this flag for good.
+        self._released = False  # `release` sets this flag, after which `_ran_out` no longer changes in this process.
 
     def extend(self, until: float) -> None:
-        """Notes a renewal. One that comes too late changes nothing, because the program may have seen the loss."""
+        """Notes a renewal. A renewal that comes too late changes nothing, because the program may have seen the loss."""
         if not self.is_lost():
             self._cells[0] = int((until - self._first_until) / TICK)
 
@@ -35,8 +44,8 @@ class Lease:
         self._cells[1] = 1
 
     def release(self) -> None:
-        """Ends the lease for the children. The owner can still ask whether it was lost before."""
-        self.is_lost()
+        """Ends the lease for the children. The holder can still ask whether the lease was lost before the release."""
+        self.is_lost()  # This call records a loss that nobody has asked about yet.
         self._released = True
         self.end()
 
@@ -49,7 +58,7 @@ class Lease:
         return self._ran_out
 
     def tell(self, is_set: bool) -> bool:
-        """Answers the program's question whether `lost` is set."""
+        """Answers the program's question whether `lost` is set, and remembers if the program has seen the loss."""
         is_lost = is_set or self.is_lost()
         if is_lost:
             self._cells[2] = 1
@@ -77,7 +86,7 @@ class Lost(threading.Event):
     def is_set(self) -> bool:
         return self._lease.tell(super().is_set())
 
-    __bool__ = is_set  # or `if job.lost` would always be true
+    __bool__ = is_set  # Without this, `if job.lost` would always be true.
 
     def wait(self, timeout: Duration | None = None) -> bool:
         deadline = None if timeout is None else clock() + to_seconds(timeout, "timeout")

@@ -1,8 +1,13 @@
 """The rule of a replicated object: its state is a byte string, and only an outcome in the log changes it.
 
-A step is open until an outcome settles it. An outcome counts if it begins with the oldest open step, and was made from the
-present state. Of several, the earliest in the log counts. So every program that reads the log reaches the same bytes,
-whatever its code is. No I/O happens here, and no method of the program runs.
+A step is a log entry that may change the state. A step is open until an outcome settles it. An outcome counts if:
+
+- it begins with the oldest open step;
+- its checksums of the steps, of the state before them and of the state after them are right;
+- no earlier outcome in the log meets these conditions.
+
+So every program that reads the log reaches the same bytes, whatever its code is. A checkpoint is a copy of the state at a number
+before the oldest open step, and the state before the first step is empty. No I/O happens here, and no method of the program runs.
 """
 from __future__ import annotations
 
@@ -21,16 +26,18 @@ from ._entries import (
 )
 from ._text import Text
 
-MAX_STATE_BYTES = 4 << 20  # object.MaxCheckpointBytes
+MAX_STATE_BYTES = 4 << 20  # The agent has the same limit, in object.MaxCheckpointBytes.
 
 
 class State(NamedTuple):
+    """The encoded state of an object, and the version of the code that is in force."""
+
     text: Text
-    version: int  # in force; 0 before the first step, where each program has the state of its own __init__
+    version: int  # The version is 0 before the first step, where each program has the state of its own __init__.
 
 
 class Settlement(NamedTuple):
-    """The steps that one outcome has settled."""
+    """The steps that one outcome has settled, with the states around them and their recorded results."""
 
     steps: list[Step]
     before: State
@@ -39,26 +46,32 @@ class Settlement(NamedTuple):
 
 
 class Ledger:
-    """It begins with a checkpoint. The agent limits the steps after one."""
+    """The settled state and the open steps that follow from a checkpoint and the lines after it.
+
+    `checkpoint <= settled <= number` always holds. The ledger remembers every step after `checkpoint`. That needs no limit here,
+    because the agent refuses commands when too many follow a checkpoint.
+    """
 
     def __init__(self, number: int, state: State) -> None:
-        self.number = number  # of the newest line
+        self.number = number  # `take` sets this to the number of the newest line.
         self.state = state
-        self.version = state.version  # that the open steps lead to
-        self.open: list[Step] = []
-        self.last_step = number  # the number of the newest settled step, or of the checkpoint
-        self.checkpoint = number  # the number of the newest checkpoint that is known to agree with this ledger
-        self._first_sum = self.state.text.sum  # there
-        self._settlements: list[tuple[list[Step], str]] = []  # the batches since, with the checksum after each
+        self.version = state.version  # This version is in force after the open steps.
+        self.open: list[Step] = []  # `take` appends steps in the order of the log, and `_advance` removes the oldest.
+        self.last_step = number  # This is the number of the newest settled step, or else of the first checkpoint.
+        self.checkpoint = number  # This is the number of the newest checkpoint that is known to agree with the ledger.
+        self._first_sum = self.state.text.sum  # This is the checksum of the state at `checkpoint`.
+        # Each item has the steps of a settlement after `checkpoint`, and the checksum of the state after them.
+        self._settlements: list[tuple[list[Step], str]] = []
 
     @property
     def settled(self) -> int:
-        """The number up to which `state` covers the log. A checkpoint there covers no open step."""
+        """The number up to which `state` covers the log. A checkpoint at this number covers no open step."""
         return self.open[0].number - 1 if self.open else self.number
 
     def take(self, number: int, time_ms: int, version: int, data: bytes) -> Step | None:
-        """Takes the next line, and returns it if it is a step. Call `settle` then, until that returns None."""
+        """Takes the next line, and returns its step if it is a step. The caller then calls `settle` until that returns None."""
         self.number = number
+        # A version line may repeat the version in force, and is then no step.
         if version > self.version:
             self.open.append(Step(number, time_ms, self.version, b"", switches_to=version))
             self.version = version
@@ -73,7 +86,7 @@ class Ledger:
         return None
 
     def settle(self) -> Settlement | None:
-        """Applies the next outcome that counts."""
+        """Applies the next outcome that counts. Returns None if the oldest open step has no such outcome."""
         outcomes = self.open[0].outcomes if self.open else []
         while outcomes:
             outcome = outcomes.pop(0)
@@ -83,29 +96,30 @@ class Ledger:
         return None
 
     def has_judged_all(self) -> bool:
-        """Returns whether `settle` has nothing to judge."""
+        """Returns whether `settle` has judged all outcomes that begin with the oldest open step."""
         return not (self.open and self.open[0].outcomes)
 
     def cover(self, number: int, text: Text) -> Settlement:
-        """Settles the open steps up to a number by a checkpoint, which has no results."""
+        """Settles the open steps up to a number with the state of a checkpoint. Their results are not recorded."""
         return self._advance(text, ["" for step in self.open if step.number <= number])
 
     def sum_at(self, number: int) -> str | None:
-        """Returns the checksum of the state after a number, unless no outcome has ended there."""
+        """Returns the checksum of the state after a number, or None if the ledger has had no state there."""
         if not self.checkpoint <= number <= self.settled:
             return None
         for steps, checksum in reversed(self._settlements):
             if steps[0].number <= number:
+                # Several steps that share an outcome have no known state between them.
                 return checksum if steps[-1].number <= number else None
         return self._first_sum
 
     def steps(self, after: int, up_to: int) -> list[Step]:
-        """Returns settled and open steps, as far as they follow `checkpoint`."""
+        """Returns the settled and open steps in a range of numbers. The steps up to `checkpoint` are forgotten."""
         known = [*(step for steps, _ in self._settlements for step in steps), *self.open]
         return [step for step in known if after < step.number <= up_to]
 
     def note_checkpoint(self, number: int) -> None:
-        """Forgets what lies before a checkpoint that has the checksum of `sum_at`."""
+        """Forgets the steps that a stored checkpoint covers. The caller has compared the checkpoint with `sum_at`."""
         checksum = self.sum_at(number)
         assert checksum
         self._settlements = [settlement for settlement in self._settlements if settlement[0][0].number > number]
@@ -113,7 +127,10 @@ class Ledger:
         self.checkpoint = number
 
     def _offer(self, outcomes: list[Outcome], up_to: int) -> None:
-        """Keeps the outcomes whose steps are all open. That is so in every program for which they can still count."""
+        """Attaches each outcome to its first step, if all its steps are open and have numbers of at most `up_to`.
+
+        While an outcome can still count, its steps are open in every program, whichever checkpoint the program began with.
+        """
         places = {step.number: place for place, step in enumerate(self.open) if step.number <= up_to}
         for outcome in outcomes:
             place = places.get(outcome.first, len(places))
@@ -125,6 +142,8 @@ class Ledger:
                     step.is_offered = True
 
     def _collect(self, part: Part) -> None:
+        """Keeps a piece of a long entry, and offers the entry's outcomes when all pieces have come."""
+        # The pieces are kept with their last step, so the pieces of a sender that has died are forgotten with that step.
         last = next((step for step in reversed(self.open) if step.number == part.last), None)
         if last is None:
             return
@@ -145,9 +164,10 @@ class Ledger:
 
 
 def _applied(outcome: Outcome, text: Text) -> Text | None:
-    """Returns the state after an outcome, or None if that does not count."""
+    """Returns the state after an outcome, or None if the outcome does not count."""
     if outcome.before != text.sum:
         return None
+    # The range and the size are checked before the change is applied, because any client can append a malformed outcome.
     if any(sum(piece) > text.size for piece in outcome.change if not isinstance(piece, str)):
         return None
     if not 0 < sum(len(piece) if isinstance(piece, str) else piece[1] for piece in outcome.change) <= MAX_STATE_BYTES:

@@ -1,6 +1,21 @@
-"""Keeps one program's view of an object: lines of the stream and calls go in, and results and proposals come out.
+"""One program's view of an object: lines of the stream and calls go in, and results and proposals come out.
 
-No I/O happens here, and the time is passed in.
+The view keeps the ledger and the program's own object in line. A result that a caller, a hook or a linearizable read has seen
+must never change, so a result normally leaves the view only after its outcome counts. A call takes one of three ways:
+
+- An early call meets no other call. It runs before its commit and carries its own outcome, so it costs one commit.
+- A call that meets other calls, or needs the agreed time, runs after its commit. Its outcome follows in a second entry. An early
+  call that another step has overtaken runs again in this way, unless its outcome still fits.
+- A late call is on a state above LATE_BYTES, and meets no call of another program. It runs after its commit, and returns before
+  its outcome. One outcome follows for all such calls; see `_burst`. If the program dies before that, another program runs the
+  calls again, and reports object_unsure.
+
+A state that cannot be stored is the other exception: its steps stay open, and callers see what this program makes of them.
+
+Every other running program also runs each settled step, for side effects such as setting an event. If its state then differs, it
+loads the ledger's. A starting program runs only the open steps.
+
+No I/O happens here, and the time is passed in, so that tests can simulate many programs.
 """
 from __future__ import annotations
 
@@ -40,10 +55,11 @@ from ._runner import Runner
 from ._settled_results import SettledResults
 from ._text import Text
 
-LATE_BYTES = 256 << 10  # above this size, a call that meets no other program returns before its outcome
-LATE_SECONDS = 1  # after which that outcome follows
-PROOF_SECONDS = 1  # a command has repeated only if it does the same so much later, when a clock of whole seconds has moved
-CONTENTION_SECONDS = 2  # after a lost race, calls are committed before they run
+LATE_BYTES = 256 << 10  # Above this size of the state, a call that meets no other program returns before its outcome.
+LATE_SECONDS = 1  # The outcome of late calls is due this long after the first of them.
+# A command counts as repeatable only if it does the same this much later, when a clock of whole seconds has moved.
+PROOF_SECONDS = 1
+CONTENTION_SECONDS = 2  # For this long after another step has overtaken an early call, no call runs early.
 DISPUTE = ("programs have had different outcomes of the same commands, and callers may have seen one that no longer counts. Until all "
            "programs have the module of release 0.6 or later, they need the same code, and commands that do the same each time")
 
@@ -51,57 +67,73 @@ log = logging.getLogger("edgeraft")
 
 
 class LedgerView:
+    """Decides for one program and one object. The callers hold the guard of the follower's condition.
+
+    The fields that `_restore` sets belong to one ledger. The other fields outlast a reload from a checkpoint.
+    """
+
     def __init__(self, machine: Machine, accepted: int, *, has_hook: bool) -> None:
         self._machine = machine
-        self._accepted = accepted
+        self._accepted = accepted  # Steps up to this number are settled whatever this code makes of them; see `_remote`.
         self._has_hook = has_hook
         self._senders = itertools.count(1)
         self.notices = Notices()
         self.runner = Runner(machine, self.notices)
         self._burst = Burst(machine, self.runner, self.notices)
-        self._answers: dict[str, Result | None] = {}  # for the callers that wait, by sender
-        self._has_given_up = False  # a caller has hung up without an answer
-        self.readers = 0  # that wait for the state
+        # Each waiting caller has an item, by sender, from `register_call` until `stop_waiting`. `_follow` fills in the result.
+        self._answers: dict[str, Result | None] = {}
+        self._has_given_up = False  # `stop_waiting` sets this flag for good when a caller leaves without an answer.
+        self.readers = 0  # The replica counts the reads that wait for the settled state.
+        # The follower clears this flag when a leader confirms that the stream has caught up. A checkpoint beyond the ledger sets
+        # it.
         self.is_replay = True
-        self.is_ending = False  # no further call may return before its outcome
-        self.has_called = False
-        self.early = ""  # the sender of a call that has run, and is not in the stream yet
-        self.ahead_at = 0.0  # when the object last ran steps before they counted
-        self._timed: set[str] = set()  # the commands that use time_ms
-        self._may_run_early_at = 0.0  # from when calls may run early again
-        self._burst_at = 0.0  # when the first of the calls has run that have returned before their outcome
-        self._progress_at = 0.0
+        self.is_ending = False  # The settler sets this flag at the program's end. No further call then returns before its outcome.
+        self.has_called = False  # `register_call` sets this flag, and the settler clears it when it records the program's end.
+        # `run_early` sets this to the sender of its call. The arrival of the call in the stream clears it, and so does
+        # `stop_waiting`.
+        self.early = ""
+        self.ahead_at = 0.0  # This is the time at which the object last ran steps before they counted.
+        self._timed: set[str] = set()  # These commands have asked for time_ms, so they never run early again.
+        self._may_run_early_at = 0.0
+        self._burst_at = 0.0  # The first call of the present burst has run at this time.
+        self._progress_at = 0.0  # The oldest open step last made progress at this time; see `note_progress`.
         self._delay = random.uniform(0, _turns.HELP_SECONDS)
-        self._may_replace = True
+        self._may_replace = True  # `take_checkpoint` clears this flag after a differing checkpoint, and sets it after an equal one.
         self.lineage = ""
-        self._program = ""  # its name in the steps that it sends
+        self._program = ""  # This random name begins each sender of this program.
         self._restore("", 0, State(Text.of(b""), 0))
 
     def _restore(self, lineage: str, number: int, state: State) -> None:
-        """Begins anew with a checkpoint."""
+        """Begins a new ledger with a checkpoint."""
         self._machine.need(state.version)
         self.runner.discard()
         self.runner.forget()
         if lineage != self.lineage:
             self.runner.ran = 0
-            self._program = os.urandom(5).hex()  # it has no outcome any more for its steps in a backup
+            # A restored backup may have late calls of this program without their outcome. Under its old name, the program would
+            # run them again without a finding.
+            self._program = os.urandom(5).hex()
         self.lineage = lineage
         self.ledger = Ledger(number, state)
         self.proposer = Proposer(self._machine, self.runner, self.ledger, self.notices, self._program, self._accepted)
-        self.compared = number  # that of the newest checkpoint that was judged
-        self.is_requested = False  # the newest line asks for a checkpoint
-        self._may_have_additions = True
-        self._guessed = 0
-        self._has_new_line = False  # a line that `settle` has not seen, such as a late call that is still to run
-        self._due: list[int] = []  # the numbers at which checkpoints have fallen due
+        self.compared = number  # This is the number of the newest checkpoint that was judged.
+        self.is_requested = False  # The newest line asks for a checkpoint, so the settler need not ask again.
+        self._may_have_additions = True  # `take_additions` clears this flag, so that it compares the states once for each ledger.
+        self._guessed = 0  # This is the number of the newest own step for which `propose` was called.
+        # `take` sets this flag and `settle` clears it. In between, `to_settle` would take a late call that is still to run for
+        # the end of the burst, and make a needless outcome.
+        self._has_new_line = False
+        self._due: list[int] = []  # Checkpoints have fallen due at these numbers, and `due_checkpoint` has not returned them yet.
 
     def is_beyond(self, lineage: str, number: int) -> bool:
         """Returns whether a checkpoint covers lines that this program has not read."""
         return lineage != self.lineage or number > self.ledger.number
 
     def take_checkpoint(self, lineage: str, number: int, state: State, now: float) -> tuple[Verdict, SettledResults | None]:
-        """Takes a stored checkpoint, after all lines that were committed before it was stored. Returns the steps that it
-        settles, if any. Call `settle` then."""
+        """Judges a stored checkpoint, and returns the verdict with the results of any steps that the checkpoint settles.
+
+        The caller first passes all lines that were committed before the checkpoint was stored, and calls `settle` afterwards.
+        """
         ledger = self.ledger
         if self.is_beyond(lineage, number):
             self.is_replay = True
@@ -112,6 +144,7 @@ class LedgerView:
         self.compared = number
         verdict = _disputes.judge(ledger, number, state.text.sum, may_replace=self._may_replace)
         self._may_replace = verdict is Verdict.AGREES
+        # The comparison comes before the verdict is carried out, because that may drop the state which callers have seen.
         shown = self._shown() if verdict is not Verdict.AGREES else None
         if shown and _disputes.contradicts(self._machine, ledger, shown, (number, state)):
             self.notices.report(DISPUTE)
@@ -119,13 +152,14 @@ class LedgerView:
         if verdict is Verdict.RELOAD:
             self._restore(lineage, number, state)
         elif verdict is Verdict.REPLACE:
+            # The agent keeps the first state that it has got for a number, so the replacement needs a later number.
             self._due.append(number + 1)
         else:
             ledger.note_checkpoint(number)
         return verdict, settled_results
 
     def take(self, event: dict[str, Any], data: bytes, now: float) -> None:
-        """Takes a command or a version. Call `settle` then, until that returns None."""
+        """Takes a command or a version line. The caller then calls `settle` until that returns None."""
         ledger = self.ledger
         was_idle = not ledger.open
         step = ledger.take(event["number"], event.get("time_ms", 0), event.get("version", 0), data)
@@ -133,7 +167,10 @@ class LedgerView:
         self.is_requested = data == REQUEST
         ended = parse_end_marker(data)
         if event.get("due") or self.is_requested:
-            self._due.append(ledger.number - 1 if ended else ledger.number)  # a call that needs the farewell may be on its way
+            # A call that was on its way can follow the end marker of its program. A program that started from a checkpoint at the
+            # marker would take that call for one whose result was seen. So the checkpoint ends before the marker.
+            self._due.append(ledger.number - 1 if ended else ledger.number)
+        # The sender's time begins when its step becomes the oldest. Each piece of a long outcome shows that a sender is at work.
         if was_idle or data.startswith(PART):
             self.note_progress(now)
         if step:
@@ -142,6 +179,7 @@ class LedgerView:
         if step and self.early == step.sender:
             self.early = ""
         elif step and self.early:
+            # Another step has overtaken the early call, whose run was probably in vain.
             self._may_run_early_at = now + CONTENTION_SECONDS
         if step and not (step.name or step.switches_to or step.settles):
             log.warning("command %d is no call of a method, and changes nothing", step.number)
@@ -151,31 +189,34 @@ class LedgerView:
             self.proposer.ended.append(ended)
 
     def note_progress(self, now: float) -> None:
-        """Gives the sender of the oldest open step its whole time again."""
+        """Restarts the time after which other programs take over the oldest open step."""
         self._progress_at = now
 
     def settle(self, now: float) -> SettledResults | None:
-        """Applies the next outcome that counts, and answers its callers."""
+        """Applies the next outcome that counts, and gives its results to the waiting callers. Without one, runs the late calls."""
         self._has_new_line = False
         if settlement := self.ledger.settle():
             return self._follow(settlement, now)
         if self.ledger.version > self._machine.newest and not any(step.program == self._program for step in self.ledger.open):
-            self._machine.need(self.ledger.version)  # a program that must stop settles its own steps first
+            # A program that lacks the new version settles its own steps before it stops, or other code would decide their
+            # outcome.
+            self._machine.need(self.ledger.version)
         self._run_late(now)
         return None
 
     def due_checkpoint(self) -> Checkpoint | None:
-        """Returns it once. All programs choose the same number."""
+        """Returns a checkpoint that is due and whose steps are settled. Each checkpoint is returned once."""
         ledger = self.ledger
         reached = [number for number in self._due if number <= ledger.settled]
         if not reached:
             return None
         self._due = [number for number in self._due if number > ledger.settled]
-        self.runner.baseline.undo_stray_change(thorough=True)
+        self.runner.baseline.undo_stray_change(thorough=True)  # The whole check bounds how long reads can show a stray change.
+        # All programs choose the same number, so they offer the same checkpoint.
         return Checkpoint(self.lineage, max(ledger.last_step, *reached), ledger.state.text)
 
     def register_call(self, entry: bytes) -> tuple[str, bytes]:
-        """Makes an entry a step of this program, whose caller waits until `hang_up`. Returns its sender too."""
+        """Marks an entry as a step of this program, whose caller waits until `stop_waiting`. Returns the sender and the entry."""
         sender = f"{self._program}.{next(self._senders):x}"
         self._answers[sender] = None
         self.has_called = True
@@ -183,7 +224,10 @@ class LedgerView:
         return sender, with_fields(entry, {"id": sender, "settles": Settles.SENDER_LATER if is_late else Settles.SENDER})
 
     def run_early(self, entry: bytes, now: float) -> bytes:
-        """Runs a signed call before its commit if it is likely to meet nobody. Returns the entry with its outcome then."""
+        """Runs a registered call before its commit if it is likely to meet no other call.
+
+        Returns the entry with its outcome if the call has run, and otherwise unchanged.
+        """
         ledger = self.ledger
         runner = self.runner
         step = Step(0, NO_TIME, ledger.version, entry)
@@ -191,10 +235,11 @@ class LedgerView:
         is_current = not self.is_replay and ledger.version == self._machine.newest
         if not (is_alone and is_current) or step.settles is not Settles.SENDER or step.name in self._timed:
             return entry
-        runner.baseline.undo_stray_change(thorough=True)
+        runner.baseline.undo_stray_change(thorough=True)  # A change by other code would otherwise be stored as a part of this outcome.
         runner.align(ledger.state)
         data = ledger.state.text.data
         attributes = list(self._machine.state(self._machine.target))
+        # A module of release 0.5 checks its own replay against this state checksum.
         claim = _seals.claim_field(self._machine, ledger.number, data, attributes) if len(data) <= SMALL_BYTES and runner.baseline.data == data else {}
         self.early = step.sender
         self.ahead_at = now
@@ -204,18 +249,19 @@ class LedgerView:
         except NeedsTime:
             self._timed.add(step.name)
         except (StateError, Lacking):
-            pass  # it is met again after the commit
+            pass  # The call runs again after its commit, and the problem is handled then.
         finally:
-            runner.discard()
+            runner.discard()  # The outcome may never count, so the object must be aligned again before it serves.
         return entry
 
     def answer(self, sender: str) -> tuple[Result, StateError | None] | None:
-        """Returns the result of a step once its caller may have it, and what is wrong with the state."""
+        """Returns the result of a step and any problem with the state, or None while the caller must wait."""
         runner = self.runner
         result = self._answers[sender]
         problem = None
         if result is None and runner.shown is not None:
-            copies = (runner.ahead[step].copy() for step in reversed(runner.ahead) if step.sender == sender)  # the outcome has yet to record it
+            # The caller gets a copy, because the outcome has yet to record the result and the caller may change its value.
+            copies = (runner.ahead[step].copy() for step in reversed(runner.ahead) if step.sender == sender)
             result = next(copies, None)
             problem = self.proposer.unstorable
         if result is None:
@@ -224,7 +270,7 @@ class LedgerView:
         return result, problem or (StateError("state_changed", stray) if stray else None)
 
     def stop_waiting(self, sender: str, *, is_answered: bool) -> None:
-        """Takes note that a caller waits no longer. If its step arrives all the same, this program settles it."""
+        """Notes that a caller waits no longer. If the caller's step arrives all the same, this program settles it."""
         del self._answers[sender]
         self._has_given_up = self._has_given_up or not is_answered
         if self.early == sender:
@@ -237,8 +283,10 @@ class LedgerView:
         if not steps or self._has_new_line or not self.ledger.has_judged_all():
             return []
         has_run_all = len(self.runner.ahead) == len(steps)
+        # While the state cannot be stored, only a step that has not run yet can repair it.
         if self.proposer.unstorable:
             return [] if has_run_all else list(steps)
+        # Late calls share one outcome. A waiting step that could not run late makes that outcome due at once.
         if self.runner.shown is not None and has_run_all and now < self._burst_at + LATE_SECONDS and not self.is_ending:
             return []
         is_needed = self._has_hook or self.readers > 0
@@ -246,7 +294,7 @@ class LedgerView:
         return _turns.to_settle(steps, turn)
 
     def propose(self, chosen: list[Step], now: float, *, has_asked: bool) -> Proposal | None:
-        """Takes the result of `to_settle`. Raises Obstacle."""
+        """Makes outcomes for the steps that `to_settle` has chosen. Raises Obstacle."""
         self._guessed = max([self._guessed, *(step.number for step in chosen if step.program == self._program)])
         self.ahead_at = now
         if self.runner.shown is not None and not self.proposer.unstorable:
@@ -258,7 +306,11 @@ class LedgerView:
         return any(map(self._is_late, self.ledger.open[:1]))
 
     def end_marker(self) -> bytes | None:
-        """Returns the entry that follows the last outcome of a program whose late calls may stay open."""
+        """Returns the end marker to append after this program's last outcome, or None if it needs none.
+
+        Late calls that are still on their way may stay open. Without the marker, the program that settles them would report that
+        their callers may have seen other results.
+        """
         has_unanswered = self._answers or self._has_given_up
         is_due = has_unanswered and self.ledger.state.text.size > LATE_BYTES and not self.proposer.unstorable
         return b'%s"%s"}' % (END_MARKER, self._program.encode()) if is_due else None
@@ -272,14 +324,14 @@ class LedgerView:
         return (waiting[0].number - 1 if waiting else ledger.number) >= number
 
     def run_open_steps(self) -> None:
-        """Lets a stale read see the open steps whose senders have not waited for an outcome."""
+        """Runs the open steps for a stale read, up to the first step whose sender waits for its outcome."""
         runner = self.runner
         steps = list(itertools.takewhile(lambda step: step.settles is not Settles.SENDER, self.ledger.open[len(runner.ahead):]))
         if steps and runner.shown is None:
             runner.baseline.undo_stray_change(thorough=True)
             self.load()
             runner.run_all(steps)
-            runner.baseline.try_encode()  # or a stray change would get into their outcome
+            runner.baseline.try_encode()  # Without a baseline, a stray change would get into the outcome of these steps.
 
     def look(self, name: str, look: Look, *, stale: bool) -> Any:
         """Reads the settled state. A stale read also shows the steps that have run ahead."""
@@ -293,12 +345,15 @@ class LedgerView:
         return bool(self.early) or (not self.runner.ahead and self.runner.ran > self.ledger.settled)
 
     def load(self) -> None:
-        """Gives the object the settled state, unless it is ahead."""
+        """Gives the object the settled state, unless the object has run open steps."""
         if not self.runner.ahead:
             self.runner.align(self.ledger.state)
 
     def take_additions(self) -> bool:
-        """Returns once whether this program's code adds to the state, so that a step must record that before a read shows it."""
+        """Returns whether loading the state has added to it, as a new attribute of __init__ does. Each ledger is asked once.
+
+        A step must record such additions before a read shows them, or the next program could show other values.
+        """
         if not self._may_have_additions or self.runner.ahead:
             return False
         self._may_have_additions = False
@@ -308,6 +363,7 @@ class LedgerView:
         return mine is not None and mine != settled and json.loads(mine) != json.loads(settled)
 
     def _follow(self, settlement: Settlement, now: float) -> SettledResults:
+        """Brings the object up to a settlement, and gives the results to the waiting callers."""
         self._machine.need(settlement.after.version)
         self.proposer.unstorable = None
         self.note_progress(now)
@@ -315,6 +371,7 @@ class LedgerView:
         for place, step in enumerate(settlement.steps):
             if step.sender in self._answers and self._answers[step.sender] is None:
                 result = settled_results.result(place)
+                # A hook gets the same result, and must not be able to change the caller's value.
                 self._answers[step.sender] = result.copy() if self._has_hook else result
         return settled_results
 
@@ -322,11 +379,12 @@ class LedgerView:
         return step.program == self._program and step.settles is Settles.SENDER_LATER
 
     def _run_late(self, now: float) -> None:
-        """Runs the calls on a large state and lets them return, if no other step is open."""
+        """Runs this program's late calls and lets them return, if no other step is open."""
         runner = self.runner
         ledger = self.ledger
         if len(ledger.open) == len(runner.ahead) or self.is_ending or self.is_replay or not self.owes_outcome():
             return
+        # A step for which an outcome was offered must wait, because that outcome may count in place of a new run.
         may_begin = not runner.ahead and ledger.open[0].number > self._guessed
         may_go_on = runner.shown is not None and not self.proposer.unstorable
         waiting = ledger.open[len(runner.ahead):]
@@ -337,6 +395,7 @@ class LedgerView:
         self._burst.run(ledger.state, waiting)
 
     def _take_claim(self, entry: bytes) -> None:
+        """Takes a state checksum of an earlier module. A checksum about open steps goes to the proposer, which checks it later."""
         ledger = self.ledger
         claim = _seals.parse_claim(entry)
         if claim is None or claim.number >= ledger.number:
@@ -349,7 +408,7 @@ class LedgerView:
             self.notices.report_once("dispute", DISPUTE)
 
     def _shown(self) -> tuple[int, State] | None:
-        """Returns the newest state that callers may have seen, with its number, unless the last checkpoint has it."""
+        """Returns the newest state that callers may have seen, with its number, or None if the last checkpoint has that state."""
         ledger = self.ledger
         if self.runner.shown is not None and (data := self.runner.baseline.try_encode()):
             return next(reversed(self.runner.ahead)).number, State(Text.of(data), ledger.state.version)

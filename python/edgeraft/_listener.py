@@ -1,4 +1,8 @@
-"""Tells a program of the commands of its object: of each at most once, and of every gap."""
+"""Calls the hooks of an object.
+
+`on_command` gets each command at most once, and in order. If a checkpoint replaces commands that the hook has not got, `on_gap`
+is called, or else a warning is logged. An exception of a hook is logged, and does not stop the object.
+"""
 from __future__ import annotations
 
 import inspect
@@ -6,23 +10,23 @@ import logging
 from typing import Any, Callable, NamedTuple
 
 log = logging.getLogger("edgeraft")
-FIRST_COMMAND = 2  # number 1 of each object sets its version
+FIRST_COMMAND = 2  # Number 1 of each object sets its version, so a checkpoint there leaves no gap.
 
 
 class _Fields(NamedTuple):
     number: int
-    name: str  # of the method
+    name: str  # This is the name of the method.
     args: list[Any]
     kwargs: dict[str, Any]
     result: Any
-    error: BaseException | None  # that the method raised
-    replay: bool  # it was committed before this program had caught up
+    error: BaseException | None  # The method has raised this exception.
+    replay: bool  # The command was committed before this program had caught up.
 
 
 class Applied(_Fields):
     """A command that was applied to a replicated object."""
 
-    time_ms = 0  # what `edgeraft.time_ms()` gave the command
+    time_ms = 0  # `edgeraft.time_ms()` gave the command this value.
 
 
 Hook = Callable[[Applied], object]
@@ -37,7 +41,7 @@ class Listener:
         self.on_command = on_command
         self._on_gap = on_gap
         self._lineage = ""
-        self._told = 0
+        self._told = 0  # The hooks are done with all lines up to this number of `_lineage`. Only a new lineage lowers it.
 
     def listens(self) -> bool:
         return bool(self.on_command or self._on_gap)
@@ -54,6 +58,7 @@ class Listener:
             self._told = number
 
     async def checkpoint(self, lineage: str, number: int) -> None:
+        """Notes that the state was loaded from a checkpoint, and tells of the gap if there is one."""
         is_replaced = self._lineage not in ("", lineage)
         if lineage != self._lineage:
             self._lineage = lineage

@@ -1,4 +1,15 @@
-"""A lock that one user in the cluster holds: one program, and in it one thread or task."""
+"""A lock that one user in the cluster holds: one program, and in that program one thread or task.
+
+These rules keep two users from acting at once:
+
+- Acquiring is not enough. The block begins only after a renewal has succeeded.
+- A renewal counts for half of the TTL, from just before its request. The cluster waits for the whole TTL, so the program has the
+  other half to stop.
+- A loss is final. A later renewal does not undo it, because the program may have seen it.
+- Users that share a lock object take turns, and each gets a tenure of its own.
+
+A forked child sees the loss of its parent's lock, but never releases that lock.
+"""
 from __future__ import annotations
 
 import contextlib
@@ -14,7 +25,7 @@ from ._item import Error
 from ._lease import LONGEST_WAIT, Lease, clock
 from ._notices import Outage
 
-ASK_SECONDS = 5.0  # for which one request waits for the lock
+ASK_SECONDS = 5.0  # One request waits at most this long for the lock.
 
 
 class Tenure:
@@ -25,12 +36,13 @@ class Tenure:
         self._io = agent.io
         self._name = name
         self._ttl = 0.0
-        self._asked = 0.0  # just before the newest renewal that succeeded was asked for
-        self._released = self._io.Event()
+        self._asked = 0.0  # `_renew_first` sets this time just before each request. The lease begins at its last value.
+        self._released = self._io.Event()  # `end` sets this event, which stops the renewals.
         self._outage = Outage(f"the lock {name!r} has to wait")
-        self.token = 0
+        self.token = 0  # The fencing token is nonzero from the acquisition until the release.
 
     async def begin(self, ttl: float | None, until: float | None) -> None:
+        """Acquires the lock, and keeps renewing it. Raises Error if the time `until` passes first."""
         try:
             while not await self._acquire(ttl, until):
                 pass
@@ -42,6 +54,8 @@ class Tenure:
         self._stop: Callable[[], object] = self._io.start(self._keep_renewing())
 
     async def end(self) -> None:
+        """Stops the renewals, and releases the lock."""
+        # The lease ends first, so that forked children see the end before another program can get the lock.
         self.lease.release()
         self._released.set()
         self._stop()
@@ -52,12 +66,12 @@ class Tenure:
             raise
 
     async def _release(self, agent: Agent) -> None:
-        with contextlib.suppress(Error):  # the lock is free after its TTL
+        with contextlib.suppress(Error):  # If the release fails, the lock is free after its TTL.
             await self._ask(agent, "release", clock() + self._ttl / 2, token=self.token)
         self.token = 0
 
     def _release_aside(self) -> None:
-        """Releases the lock of a cancelled task. A thread does it, because it outlasts the event loop."""
+        """Releases the lock of a cancelled task. A thread makes the request, because a thread outlasts the event loop."""
         if self.token:
             agent = Agent(Blocking(), self._agent.path, self._agent.timeout)
             threading.Thread(target=run, args=(self._release(agent),), daemon=False).start()
@@ -75,13 +89,15 @@ class Tenure:
         return dict(json.loads((await agent.attempt("POST", route("locks", self._name, action), query, deadline))[1]))
 
     async def _acquire(self, ttl: float | None, until: float | None) -> bool:
-        """Asks for the lock once and returns whether this program owns it."""
+        """Asks for the lock once, and returns whether this program holds it."""
         wait = ASK_SECONDS if until is None else min(max(until - clock(), 0), ASK_SECONDS)
-        timeout = min(wait + 0.9 * self._agent.timeout, AGENT_TIMEOUT)  # the agent gives up first, because it knows the reason
+        # The agent must give up before this program does, because only the agent knows the reason.
+        timeout = min(wait + 0.9 * self._agent.timeout, AGENT_TIMEOUT)
         query = {"ttl": milliseconds(ttl), "wait": milliseconds(wait), "timeout": milliseconds(max(timeout, 0.001))}
         asked = clock()
         try:
             request = self._ask(self._agent, "acquire", asked + wait + self._agent.timeout, **query)
+            # The agent may give the lock to a cancelled request. Without `_give_back`, that lock would stay taken for its TTL.
             lock = await self._io.shielded(request, self._give_back)
         except Error as error:
             is_held = error.code in ("lock_held", "lock_lost")
@@ -93,13 +109,14 @@ class Tenure:
                 await self._io.sleep(max(error.retry_after, FIRST_PAUSE))
             return False
         self._note(lock)
+        # The protocol allows a first renewal only within 80 % of the TTL. After that, the lock must be acquired again.
         if await self._renew_first(asked + 0.8 * self._ttl):
             return True
         await self._release(self._agent)
         return False
 
     async def _renew_first(self, deadline: float) -> bool:
-        """Repeats the first renewal until it succeeds, because only a renewal makes an owner."""
+        """Repeats the first renewal until it succeeds, because only a renewal makes a holder. Returns whether it came in time."""
         while clock() < deadline:
             self._asked = clock()
             try:
@@ -119,6 +136,7 @@ class Tenure:
             now = clock()
             if self.lease.is_lost():
                 break
+            # The wait is at most LONGEST_WAIT, so it may end before the renewal is due.
             if now < ask_at:
                 continue
             try:
@@ -128,6 +146,7 @@ class Tenure:
                     break
                 ask_at = now + self._ttl / 20
                 continue
+            # The lock is to move to another device. The program learns that as a loss, and then releases the lock.
             if lock.get("successor"):
                 break
             self.lease.extend(now + self._ttl / 2)
@@ -138,13 +157,13 @@ class Tenure:
 
 
 class LocalMutex:
-    """The users of one lock object in one process. They take turns, so that each exit belongs to one entry."""
+    """Lets the threads or tasks that share a lock object take turns, so that each exit belongs to one entry."""
 
     def __init__(self, io: Any) -> None:
         self._io = io
         self._guard = io.Lock()
-        self._free: Any = None  # an event, while a user has the turn
-        self.tenure: Tenure | None = None
+        self._free: Any = None  # This is an event while a user has the mutex, and otherwise None. `_guard` protects the field.
+        self.tenure: Tenure | None = None  # Only the user that has the mutex sets and clears its tenure.
 
     async def acquire(self, until: float | None) -> bool:
         while True:
@@ -171,7 +190,8 @@ class AsyncLock:
         self._agent = calls
         self._ttl = to_seconds(ttl, "ttl")
         self._wait = to_seconds(wait, "wait")
-        self._mutexes: dict[object, LocalMutex] = {}  # a forked child inherits no turn, and event loops cannot share one
+        # Each process and event loop has its own mutex: a forked child inherits no turn, and loops cannot share events.
+        self._mutexes: dict[object, LocalMutex] = {}
         self.name = name
         self.token = 0
 
@@ -189,12 +209,12 @@ class AsyncLock:
         mutex.tenure = tenure
         self.lost = tenure.lost
         self.token = tenure.token
-        return copy.copy(self)  # it keeps this token and this event when the next user has the lock
+        return copy.copy(self)  # The copy keeps this token and this event when the next user has the lock.
 
     async def __aexit__(self, *_: object) -> None:
         mutex = self._mutexes.get(self._agent.io.place())
         if mutex is None or mutex.tenure is None:
-            return  # a child leaves the block of its parent, or the lock was released before
+            return  # A child leaves the block of its parent, or the lock was released before.
         tenure = mutex.tenure
         mutex.tenure = None
         try:
@@ -204,9 +224,12 @@ class AsyncLock:
 
 
 class Lock:
-    """A lock that one program in the cluster holds. `lost` is set when half of the TTL has passed without a
-    renewal, or when the lock is to move to another device. Then the program must end its work: another one may
-    begin after the whole TTL. `token` grows with each new owner. Threads that share it take turns."""
+    """A lock that one program in the cluster holds. Threads that share the lock take turns.
+
+    `lost` is set when half of the TTL has passed without a renewal, or when the lock is to move to another device. The program
+    must then end its work, because another program may begin after the whole TTL. `token` is the fencing token, which grows with
+    each new holder.
+    """
 
     lost: threading.Event
 

@@ -1,4 +1,11 @@
-"""A program's object: runs its steps, and encodes and loads its state. No I/O happens here."""
+"""A program's object: runs its steps, and encodes and loads its state.
+
+The state is the object's attributes, except for those that __init__ sets to a value of LOCAL_TYPES. A class that could keep state
+anywhere else is refused, because no checkpoint would have that state. An attribute that a stored state lacks gets its value from
+__init__, once the program's newest version is in force.
+
+An exception of a command is its result, and the changes before the exception stay. No I/O happens here.
+"""
 from __future__ import annotations
 
 import contextlib
@@ -39,11 +46,14 @@ _known_footprints: weakref.WeakKeyDictionary[type, dict[str, Footprint]] = weakr
 
 
 class Lacking(Exception):
-    """This program cannot run a command."""
+    """This program cannot run a step, because it lacks the version, the command or a class in the arguments."""
 
 
 class Machine:
-    """It does not keep the object alive."""
+    """Runs steps on the program's object or on copies of it.
+
+    The machine holds only a weak reference to the object, so that the replica closes when the program drops the object.
+    """
 
     def __init__(self, target: object, types: Iterable[type]) -> None:
         self.kind = type(target)
@@ -57,12 +67,12 @@ class Machine:
             _known_footprints[self.kind] = {name: footprint_of(self.kind, member, self.newest, sources) for name, member in members.items()}
         self.footprints = _known_footprints[self.kind]
         self._target = weakref.ref(target)
-        self.version = 0  # of the state that the object has
+        self.version = 0  # This is the version of the state that the object has. `Runner.align` and a switch set it.
         self._local = {name: value for name, value in vars(target).items() if isinstance(value, LOCAL_TYPES)}
         self._attributes = vars(target).keys() - self._local.keys()
         self.codec = Codec(Classes(self.kind, types, vars(target)))
         self._blocks = Blocks(self.codec)
-        self.first = self.encode(target)  # the state of __init__
+        self.first = self.encode(target)  # This is the encoded state after __init__.
         replicated.add(id(target))
         weakref.finalize(target, replicated.discard, id(target))
 
@@ -74,11 +84,15 @@ class Machine:
         return target
 
     def is_cache(self, attribute: str) -> bool:
-        """What a command uses is data, whatever its name is."""
+        """Returns whether an attribute has the name of a cache, and commands at most empty it."""
         return has_cache_name(attribute) and not self.is_used(attribute)
 
     def is_cache_of(self, attribute: str, read: str) -> bool:
-        """Is `is_cache`, but commands may look for the keys that they remove, and may fill the attribute as the read does."""
+        """Returns whether an attribute is a cache of one read.
+
+        Unlike in `is_cache`, commands may look for the keys that they remove, and may fill the attribute with the read's own
+        code.
+        """
         fills = {fill for fill in self.footprints[read].fills if fill[0] == attribute} if read in self.footprints else set()
 
         def leaves_it_a_cache(command: str) -> bool:
@@ -109,6 +123,7 @@ class Machine:
         state = self.state(target)
         is_own = target is self._target()
         try:
+            # A load would bring a deleted attribute back with its first value.
             if is_own and self.version in (0, self.newest) and not self._attributes <= state.keys():
                 raise TypeError("an attribute of __init__ was deleted; set it to None")
             data = self._blocks.encode(state) if is_own else self.codec.encode_state(state)
@@ -125,7 +140,7 @@ class Machine:
             raise Error("wrong_version", f"the stored state cannot be read: {error}; nothing is lost, so correct the program, and start again") from None
 
     def matches(self, data: bytes) -> bool:
-        """Returns whether the object still is what `data` was encoded from."""
+        """Returns whether the object still has the encoding `data`."""
         with contextlib.suppress(StateError):
             return self.encode(self.target) == data
         return False
@@ -135,27 +150,29 @@ class Machine:
         return differing(comparable_form(self.codec, self.decode(data)), comparable_form(self.codec, self.state(self.target)))
 
     def put_back(self, data: bytes) -> None:
-        """Gives the object a state. It keeps the values that it can, because the program may refer to them from outside."""
+        """Gives the object a state. Existing values are changed in place where possible, because the program may refer to them."""
         target = self.target
         put_back(vars(target), {**self.decode(data), **self._local})
+        # Changing in place can miss the state, as when the object shares a value that the state has twice.
         if not self.matches(data):
             vars(target).clear()
             vars(target).update(self.decode(data), **self._local)
         self._add_new_attributes(target, self.version)
 
     def copy(self, state: State) -> object:
-        """Returns another object of the class."""
+        """Returns a new object of the class with the given state. Its __init__ does not run."""
         twin = object.__new__(self.kind)
         vars(twin).update(self.decode(state.text.data if state.version else self.first), **self._local)
         self._add_new_attributes(twin, state.version)
         return twin
 
     def need(self, version: int) -> None:
+        """Raises wrong_version if this program lacks a version."""
         if version > self.newest:
             raise Error("wrong_version", f"version {version} is in force, and this program has version {self.newest}; run the newer program")
 
     def run(self, target: object, step: Step) -> Result:
-        """Runs a step on an object. Raises Lacking before any change, and NeedsTime."""
+        """Runs a step on an object. Raises Lacking before any change, and NeedsTime if an uncommitted step asks for its time."""
         if step.switches_to:
             self._switch(target, step)
         elif call := parse_call(step.data):
@@ -163,10 +180,11 @@ class Machine:
         return Result(None)
 
     def _switch(self, target: object, step: Step) -> None:
-        """A new object has the state of its own __init__, and needs no conversion."""
+        """Runs the upgrade methods for a switch of the version."""
         if step.switches_to > self.newest:
             raise Lacking(f"step {step.number} switches to version {step.switches_to}, which this program lacks")
         for upgrade in self._upgrades:
+            # A new object, at version 0, has the state of its own __init__ and needs no conversion.
             if 0 < step.version < upgrade.version <= step.switches_to:
                 try:
                     with _applying(upgrade.version, step.time_ms), EndingChildren():
@@ -190,8 +208,8 @@ class Machine:
                 with EndingChildren():
                     value = method(target, *args, **kwargs)
             except MemoryError:
-                raise  # other devices may have enough
-            except (Exception, SystemExit) as error:  # noqa: BLE001 - it is the command's result
+                raise  # Other devices may have enough memory, so this error must not become the result.
+            except (Exception, SystemExit) as error:  # noqa: BLE001 - any exception is the command's result
                 return Result(None, error)
         try:
             return Result(detached(value))
@@ -206,11 +224,12 @@ class Machine:
 
 @contextlib.contextmanager
 def _applying(version: int, time_ms: int) -> Iterator[None]:
+    """Sets the version and the time that a command sees."""
     version_token = applying.set(version)
     time_token = agreed_ms.set(time_ms)
     try:
         yield
-        if agreed_ms.get() == TIME_WANTED:  # the command has caught the exception
+        if agreed_ms.get() == TIME_WANTED:  # The command has caught NeedsTime, and has gone on without its time.
             raise NeedsTime
     finally:
         applying.reset(version_token)

@@ -7,25 +7,26 @@ log = logging.getLogger("edgeraft")
 
 
 class Notices:
-    """Each subject is told once."""
+    """The warnings about one object, and the reason for object_unsure that the agent has yet to get."""
 
     def __init__(self) -> None:
         self._told: set[str] = set()
-        self._finding = ""  # of which the agent has not heard yet
+        self._finding = ""  # The first reason stays here until `take_finding` returns it.
 
     def warn(self, subject: str, text: str) -> None:
+        """Logs a warning, once for each subject."""
         if subject not in self._told:
             self._told.add(subject)
             log.warning("%s", text)
 
     def report_once(self, subject: str, text: str) -> None:
-        """Warns of a change that may be lost, which also becomes a finding."""
+        """Warns of a change that may be lost and makes that a finding, once for each subject."""
         if subject not in self._told:
             self._finding = self._finding or text
         self.warn(subject, text)
 
     def report(self, text: str) -> None:
-        """Is `doubt` for an event, which is told each time."""
+        """Logs a warning and makes it a finding, at each call."""
         self._finding = self._finding or text
         log.warning("%s", text)
 

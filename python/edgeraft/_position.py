@@ -1,7 +1,11 @@
 """The place of a watch in the log.
 
-The position `7@CLUSTER` is after index 7, and `7:2@CLUSTER` is after the first two commands of the batch at index 7.
-Modules up to release 0.6 refuse the second form, because it does not begin with a plain number.
+The position `7@CLUSTER` is after index 7, and `7:2@CLUSTER` is after the first two commands of the batch at index 7. Modules up
+to release 0.6 refuse the second form, because it does not begin with a plain number.
+
+The events of one index are handed out only when all have come, so a broken connection never splits a transaction. If events are
+gone, a watch of keys catches up from the present keys. A watch of commands raises an error, because nothing can stand in for a
+command.
 """
 from __future__ import annotations
 
@@ -11,42 +15,43 @@ from typing import Any, NamedTuple
 from ._item import Error, Item, to_item
 
 MARKS = ("current", "progress", "no_leader")
-OLDEST = "oldest"  # for `since`: the oldest command that the agent has
+OLDEST = "oldest"  # As `since`, this word stands for the oldest command that the agent has.
 POSITION = re.compile(r"(?P<index>[0-9]+)(?::(?P<commands>[1-9][0-9]*))?(?:@(?P<cluster>.*))?")
 
 
 class PartialBatch(NamedTuple):
-    """The batch in which a reader resumes. The agent sends all of it again."""
+    """The batch in which a reader resumes. The agent sends the whole batch again."""
 
-    at: int  # its index
-    commands: int  # that the reader has had
+    at: int  # This is the index of the batch.
+    commands: int  # The reader has had this many of its commands.
 
 
 class Position:
     """How far a reader of the log has come, over all its connections."""
 
     def __init__(self, since: int | str | None) -> None:
-        self.from_oldest = since == OLDEST  # until the reader has seen a command
+        self.from_oldest = since == OLDEST  # This flag is cleared when the reader has seen a command.
         parts = POSITION.fullmatch(str(0 if self.from_oldest else since or 0))
         if not parts:
             raise ValueError(f"since is an index, the position of an item or {OLDEST!r}, not {since!r}")
         index = int(parts["index"])
         self.cluster = parts["cluster"] or ""
         self.partial_batch = PartialBatch(index, int(parts["commands"])) if parts["commands"] else None
-        self.last = index - 1 if self.partial_batch else index  # the last index of which the reader has all events
-        self.resyncs = since is None  # the present keys make up for events that are gone
-        self.wants_present = self.resyncs  # the present keys come next
-        self.known: set[str] = set()  # the present keys that the reader has seen
-        self.events: list[Item] = []  # of one index, or the present keys, until they are complete
+        self.last = index - 1 if self.partial_batch else index  # The reader has all events up to this index.
+        self.resyncs = since is None  # The present keys may make up for events that are gone.
+        self.wants_present = self.resyncs  # While this flag is set, a connection begins with the present keys.
+        self.known: set[str] = set()  # The reader takes these keys to exist, so a resync can tell which were deleted.
+        self.events: list[Item] = []  # The events of one index, or the present keys, wait here until they are complete.
 
     def query(self, prefix: str) -> dict[str, Any]:
         self.events = []
         return {"prefix": prefix, "current": "true"} if self.wants_present else {"prefix": prefix, "from": self.last + 1}
 
     def enter(self, cluster: str) -> bool:
-        """Notes the cluster of a connection. Returns False if its indexes mean another log than those before."""
+        """Notes the cluster of a connection. Returns False if the connection is useless, because its indexes belong to another
+        log."""
         before = self.cluster
-        self.cluster = cluster or before  # it is not known while the agent starts
+        self.cluster = cluster or before  # The agent names no cluster while it starts.
         if before in ("", self.cluster):
             return True
         fresh = self.wants_present
@@ -54,7 +59,7 @@ class Position:
         return fresh
 
     def take(self, event: dict[str, Any]) -> list[Item]:
-        """Returns the items of an index when its last event has come, followed by the mark that it may be."""
+        """Takes an event. After the last event of an index, returns the items of that index, followed by any progress mark."""
         kind = event["kind"]
         if kind == "no_leader":
             return [self.no_leader()]
@@ -64,7 +69,7 @@ class Position:
                 return []
         self.enter(event.get("cluster", ""))
         items, self.events = self.events, []
-        if self.wants_present:  # the reader may know an older state
+        if self.wants_present:  # The reader may know an older state, so it gets only the differences.
             gone = self.known.difference(item.key for item in items)
             items = [item for item in items if item.index > self.last]
             items += [Item(key, "", event["index"], "delete") for key in sorted(gone)]
@@ -74,7 +79,7 @@ class Position:
         if self.resyncs:
             for item in items:
                 (self.known.discard if item.kind in ("delete", "expire") else self.known.add)(item.key)
-            self.known.discard("")  # of commands
+            self.known.discard("")  # Commands have the empty key.
         if kind in MARKS:
             items.append(Item("", "", self.last, kind))
         return self._unseen([self._placed(item) for item in items])
@@ -95,13 +100,13 @@ class Position:
             self.last = max(self.last, error.resume_from - 1)
 
     def _skip(self, error: Error) -> None:
-        """Makes up for events that are gone by the present keys. Nothing makes up for commands."""
+        """Arranges that the present keys make up for events that are gone. Raises the error for a watch of commands."""
         if not self.resyncs:
             raise error
         self.wants_present = True
 
     def _unseen(self, items: list[Item]) -> list[Item]:
-        """Gives each command of a batch its own position, and leaves out those that the reader has had."""
+        """Gives each command of a batch its own position, and leaves out the commands that the reader has had."""
         commands = [item for item in items if item.kind == "command"]
         for count, command in enumerate(commands[:-1], 1):
             command.position = self._inside(PartialBatch(self.last, count))
@@ -110,7 +115,7 @@ class Position:
         return items
 
     def _placed(self, item: Item) -> Item:
-        if self.partial_batch and self.last < self.partial_batch.at:  # a mark has come before the rest of the batch
+        if self.partial_batch and self.last < self.partial_batch.at:  # A mark has come before the rest of the batch.
             item.position = self._inside(self.partial_batch)
         else:
             item.position = f"{self.last}@{self.cluster}"

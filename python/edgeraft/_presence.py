@@ -1,4 +1,9 @@
-"""A key that exists for as long as a program runs."""
+"""A key that exists for as long as a program runs.
+
+The key is an ephemeral key of a session. If the session is lost, or the key is deleted or made permanent, the key is put again.
+Such a put must not overwrite a newer value, so it says as of which index its value is known, and the agent prefers any later
+value. The key goes at the end of the block, also if a plain put has made it permanent.
+"""
 from __future__ import annotations
 
 import contextlib
@@ -16,40 +21,46 @@ from ._session import TRY_SECONDS, Backoff, Session, ask, blocking, is_temporary
 
 
 class Found(NamedTuple):
-    changed_at: int  # an index; 0 for a missing key
+    """The key as a read has found it."""
+
+    changed_at: int  # This is the index of the last change, or 0 for a missing key.
     data: bytes
     is_ephemeral: bool
 
 
 class PresenceKey:
-    """Keeps the key in place during one `with` block."""
+    """Keeps the key in place during one `with` block.
+
+    `begin` and `end` run in the program's thread or event loop, and any thread may call `leave`. `appear`, `stay` and the release
+    run in `background`, which alone changes the value, its indexes and the session after `begin`.
+    """
 
     def __init__(self, agent: Agent, key: str, data: bytes, ttl: float | None) -> None:
         self._agent = blocking(agent)
         self._path = route("kv", key)
         self._agent.outage = Outage(f"the presence {key!r} may expire until it does")
         self._data = data
-        self._as_of: int | None = None  # the index at which `_data` was the newest value
-        self._put_at = 0  # the index of the last put that was made or seen; a state before it is outdated
-        self._began: int | None = None  # the index that this device had applied when the block began
-        self._local = Agent(agent.io, agent.path, agent.timeout)  # for the program's own thread or event loop
-        self._local.outage = None  # the backoff logs the exact reason
+        self._as_of: int | None = None  # `_data` was the newest value at this index. It is None until a leader has answered.
+        self._put_at = 0  # This is the index of the last put that was made or seen. A read that finds an older change is outdated.
+        self._began: int | None = None  # This device had applied this index when the block began. It is None if that is unknown.
+        self._local = Agent(agent.io, agent.path, agent.timeout)  # This client serves the program's own thread or event loop.
+        self._local.outage = None  # The backoff logs the exact reason, so a second warning is not needed.
         self._ttl = ttl
         self._session: Session | None = None
-        self._is_put = False  # under this session
-        self._is_abandoned = False  # the block was left without a leader, before the key had appeared
+        self._is_put = False  # A put under the present session sets this flag. A missing or permanent key clears it.
+        self._is_abandoned = False  # `end` sets this flag if there is neither a session nor a leader.
         self._backoff = Backoff(f"the presence {key!r}")
         self._leaving = threading.Event()
         self.background = Background(self.leave)
 
     async def begin(self) -> None:
-        """Dates the first value, so that the agent takes later puts through this device as newer. It needs no leader."""
+        """Dates the first value, so that the agent takes later puts through this device as newer. No leader is needed."""
         try:
             self._began = int((await self._stale_headers())["edgeraft-applied"])
             self._put_at = self._began + 1
         except Error as error:
             if error.code == "no_leader" or isinstance(error.__cause__, (FileNotFoundError, ConnectionError)):
-                self._began = 0  # the agent is starting or away, so all its puts are still to come
+                self._began = 0  # The agent is starting or away, so all puts through it are still to come.
 
     async def end(self) -> None:
         """Leaves, and waits for the removal of the key unless there is neither a session nor a leader."""
@@ -64,11 +75,12 @@ class PresenceKey:
             await self.background.call(self._local.io, lambda: None, EXIT_WAIT_SECONDS)
 
     async def _stale_headers(self) -> dict[str, str]:
-        """Returns the headers of a stale read. It does not wait for an agent that is starting."""
+        """Returns the headers of a stale read, without waiting for an agent that is starting."""
         query = {"prefix": "\0", "consistency": "stale", "timeout": "100ms"}
         return (await self._local.attempt("GET", "/v1/kv", query, clock() + TRY_SECONDS))[0]
 
     def appear(self) -> None:
+        """Puts the key for the first time. Waits through outages, and raises any other error."""
         while not self._leaving.is_set():
             try:
                 self._ensure()
@@ -79,7 +91,7 @@ class PresenceKey:
                 self._leaving.wait(self._backoff.after(error))
 
     def stay(self) -> None:
-        """Retries after any error, because no caller could get it."""
+        """Keeps the key in place until `leave`. It retries after any error, because no caller could get the error."""
         while not self._leaving.is_set():
             try:
                 pause = self._ensure()
@@ -99,14 +111,14 @@ class PresenceKey:
         self.background.stop()
 
     def _remove_unbound(self) -> None:
-        """A key that a plain put has made since the last look would outlast the session. It may come from any device."""
+        """Deletes the key if a plain put has made it permanent, because it would outlast the session."""
         with contextlib.suppress(Error):
-            found = self._read(stale=False)
+            found = self._read(stale=False)  # The put may have come through any device, so a stale read could miss it.
             if found.changed_at >= self._put_at and not found.is_ephemeral:
                 ask(self._agent, "DELETE", self._path, {"if_index": found.changed_at})
 
     def _ensure(self) -> float:
-        """Returns the seconds until the next check."""
+        """Puts the key unless it is in place. Returns the seconds until the next check."""
         if self._as_of is None:
             self._as_of = int(json.loads(ask(self._agent, "GET", "/v1/kv", {"prefix": "\0"}))["applied"])
             self._put_at = (self._began or self._as_of) + 1
@@ -124,8 +136,8 @@ class PresenceKey:
         return self._session.interval
 
     def _refresh(self) -> None:
-        """Remembers the value, which the agent's history has only for a while, and notices a missing or permanent key."""
-        with contextlib.suppress(Error):  # also `forbidden`, for a program that may only write the key
+        """Remembers the newest value, which the agent keeps only for a while, and notices a missing or permanent key."""
+        with contextlib.suppress(Error):  # A program that may only write the key gets `forbidden` here.
             found = self._read(stale=True)
             self._is_put = found.is_ephemeral
             if found.changed_at >= self._put_at:
@@ -134,7 +146,7 @@ class PresenceKey:
                 self._put_at = found.changed_at
 
     def _put(self, bound: Query) -> bytes:
-        """Serves the first put, a new session and a missing key. The agent prefers any newer value."""
+        """Puts the key with the session's parameters. The agent prefers any value that is newer than `_data`."""
         try:
             return ask(self._agent, "PUT", self._path, {**bound, "as_of": self._as_of, "began": self._began}, self._data)
         except Error as error:
@@ -143,7 +155,7 @@ class PresenceKey:
         return self._compare_and_put(bound)
 
     def _compare_and_put(self, bound: Query) -> bytes:
-        """Is `_put` for an agent of release 0.5, which does not know as_of."""
+        """Does the work of `_put` for an agent of release 0.5, which does not know as_of."""
         while True:
             try:
                 found = self._read(stale=False)

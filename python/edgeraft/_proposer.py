@@ -1,4 +1,12 @@
-"""Makes the outcomes that a program offers. No I/O happens here."""
+"""Makes the outcomes that a program offers for open steps.
+
+Each step gets an outcome of its own if that is cheap, so that a hook reads the state right after its command. Steps that this
+program does not decide are run only as a guess of the state that its own steps will meet.
+
+A program that cannot run the oldest step raises Obstacle, and offers nothing for it. If the state after some steps cannot be
+stored, those steps stay open until a later step repairs the state. A step that runs again after its caller may have seen a result
+becomes the finding object_unsure. No I/O happens here.
+"""
 from __future__ import annotations
 
 from collections import deque
@@ -16,16 +24,18 @@ from ._runner import Runner
 from ._seals import Claim
 from ._text import Text
 
-# Steps get single outcomes while they are so few, and their states have so many bytes together.
+# Steps get outcomes of their own up to this number of steps, and up to this product of that number and the state's size.
 SINGLE_STEPS = 64
 SINGLE_BYTES = 1 << 20
-MAX_ENDED = 64
+MAX_ENDED = 64  # The end markers of this many programs are remembered.
 NO_CLAIM = Claim(0, "", [], is_witness=True)
 
 
 class Proposal(NamedTuple):
+    """The outcomes that a program appends together."""
+
     outcomes: list[Outcome]
-    ends: list[tuple[int, Text]]  # of each: the number of its last step, and the state there
+    ends: list[tuple[int, Text]]  # Each outcome has an item here, with the number of its last step and the state after it.
 
     @property
     def last(self) -> int:
@@ -33,18 +43,18 @@ class Proposal(NamedTuple):
 
 
 class Obstacle(Error):
-    """This program cannot settle the oldest open step, though another one may."""
+    """This program cannot settle the oldest open step, though another program may."""
 
 
 class Group(NamedTuple):
     """Steps that share an outcome."""
 
     steps: list[Step]
-    is_guess: bool  # they are run only to learn the state before the next group
+    is_guess: bool  # The steps run only to learn the state before the next group, and get no outcome.
 
 
 class Proposer:
-    """It serves one ledger. Steps up to the number `accepted` are settled with the present code, whatever comes of it."""
+    """Makes proposals for one ledger. Steps up to the number `accepted` are settled with the present code, whatever it does."""
 
     def __init__(self, machine: Machine, runner: Runner, ledger: Ledger, notices: Notices, program: str, accepted: int) -> None:
         self._machine = machine
@@ -53,30 +63,39 @@ class Proposer:
         self._notices = notices
         self._program = program
         self._accepted = accepted
-        self._claim = NO_CLAIM  # the newest one about open steps
-        self.ended: deque[str] = deque(maxlen=MAX_ENDED)  # the last programs that have said farewell
-        self.unstorable: StateError | None = None  # why the steps that have run stay open, until a later one repairs the state
+        self._claim = NO_CLAIM  # This is the newest state checksum of an earlier module that is about open steps.
+        self.ended: deque[str] = deque(maxlen=MAX_ENDED)  # The view adds each program whose end marker it reads.
+        # This error says why the steps that have run stay open. It is cleared when an outcome is made, or when any outcome
+        # counts.
+        self.unstorable: StateError | None = None
 
     def note_claim(self, claim: Claim) -> None:
+        """Keeps the newest claim. For the same state, the claim of a step's sender wins over that of a mere witness."""
         old = self._claim
         yields_to_sender = claim.is_witness and not old.is_witness and not self._ledger.steps(old.number, claim.number)
         if claim.number >= old.number and not yields_to_sender:
             self._claim = claim
 
     def propose(self, chosen: list[Step], *, has_asked: bool) -> Proposal | None:
-        """Runs the chosen open steps, and those before them. `has_asked` says that the running programs were asked for
-        their state in vain. Raises Obstacle."""
+        """Runs the chosen open steps and the steps before them, and returns their outcomes. Raises Obstacle.
+
+        `has_asked` says that the running programs were asked for their state in vain.
+        """
         runner = self._runner
+        # The caller of such a step has seen a result that no outcome records. Its program may still run, and store that state.
         if not has_asked and any(map(self._is_unsealed, chosen)):
             raise Obstacle("state_differs", "a program with an earlier module may have its outcome")
         groups = self._groups(chosen)
-        runner.baseline.undo_stray_change(thorough=True)
+        runner.baseline.undo_stray_change(thorough=True)  # A change by other code would otherwise be stored as a part of the outcome.
+        # Steps that have run ahead need not run again if they lie within the first group. Otherwise the state at its end is gone.
         if not 0 < len(runner.ahead) <= len(groups[0].steps):
             runner.align(self._ledger.state)
         proposal = Proposal([], [])
         try:
             self._run_groups(groups, proposal)
         except (Obstacle, StateError) as error:
+            # The outcomes before a failure are still offered. A failed guess is no problem, because its steps are up to other
+            # programs.
             if not proposal.outcomes and not groups[0].is_guess:
                 self._stay_open(error, groups[0].steps[0])
         if not proposal.outcomes:
@@ -87,7 +106,8 @@ class Proposer:
         return proposal
 
     def _groups(self, chosen: list[Step]) -> list[Group]:
-        """Each step gets an outcome of its own if that is cheap, so that a hook reads the state after its command."""
+        """Divides the open steps, up to the last chosen step, into the groups that share an outcome or a guess."""
+        # The state between these steps cannot be stored, so only one outcome for all of them is possible.
         if self.unstorable:
             return [Group(chosen, is_guess=False)]
         decided = set(chosen)
@@ -97,7 +117,7 @@ class Proposer:
             if step not in decided:
                 return "guess"
             if step.number <= self._claim.number and step.program != self._program:
-                return "sealed"  # none of them may count before the claim is checked
+                return "sealed"  # None of these steps may count before the claim is checked.
             if step in self._runner.ahead:
                 return "run already"
             return step.number if is_cheap else step.program == self._program
@@ -121,7 +141,7 @@ class Proposer:
             proposal.ends.append((steps[-1].number, before))
 
     def _run(self, steps: list[Step]) -> None:
-        """An old call that its method refuses is no result but an obstacle, unless a checksum can tell that it was refused before."""
+        """Runs the steps that have not run yet. Raises Obstacle if this program's code does not fit a step."""
         runner = self._runner
         for step in steps:
             skips = step.number <= self._accepted and not step.switches_to
@@ -131,25 +151,28 @@ class Proposer:
             except Lacking as lack:
                 raise Obstacle("wrong_version", str(lack)) from None
             error = runner.ahead[step].error
+            # If an edited method refuses the arguments of an old call, storing the TypeError as the result would lose that call.
+            # The error is a result only if a claim can show that the call was refused before, or a person has accepted it.
             is_old = step.is_replay and step.program != self._program and step.number > max(self._claim.number, self._accepted)
             if is_old and _refuses_arguments(error):
                 raise Obstacle("wrong_version", f"command {step.number}, {step.name}, does not fit its method any more: {error}")
 
     def _check_claim(self, steps: list[Step], after: Text) -> None:
-        """Compares the state after some steps with what an earlier module has made of them."""
+        """Compares the state after some steps with what an earlier module has made of them. Raises Obstacle if they differ."""
         claim = self._claim
         last = steps[-1]
         is_about_them = last.number <= claim.number and not self._ledger.steps(last.number, claim.number)
         if not is_about_them or claim.number <= self._accepted or all(step.settles for step in steps):
             return
         agrees = _seals.agrees(self._machine, claim, after.data, self._ledger.state.text.data)
-        if agrees is None:  # the programs have other attributes
+        if agrees is None:  # The programs have different attributes, so the claim proves nothing.
             self._claim = NO_CLAIM
         if agrees is False:
             raise Obstacle("state_differs", f"after command {last.number}, {last.name}, a program with an earlier module had another state than "
                            "this one: a command has been edited, depends on something outside of the state, or does not do the same each time")
 
     def _stay_open(self, error: Obstacle | StateError, oldest: Step) -> None:
+        """Raises an obstacle. For a state that cannot be stored, it lets the callers have their results without an outcome."""
         if isinstance(error, Obstacle):
             raise error
         if not self.unstorable:
@@ -158,7 +181,7 @@ class Proposer:
         self.unstorable = error
 
     def _report_reruns(self, steps: list[Step]) -> None:
-        """Tells of steps whose callers may have seen the outcome of another run."""
+        """Reports a finding if the caller of a step may have seen the result of another run."""
         late = next((step for step in steps if step.settles is Settles.SENDER_LATER and step.program not in (self._program, *self.ended)), None)
         if seen := late or next((step for step in steps if self._is_unsealed(step)), None):
             caller = "has not recorded its outcome in time" if late else "has an earlier module, and has left no checksum"
@@ -166,7 +189,10 @@ class Proposer:
                                  "there on again. Their callers have seen another state if the commands do not do the same each time, or were edited")
 
     def _is_unsealed(self, step: Step) -> bool:
-        """A call that arrives while this program runs is compared later, with its sender's checkpoint or seal."""
+        """Returns whether an earlier module has returned the result of a step before this program's start, and left no checksum.
+
+        A call that arrives while this program runs is compared later, with its sender's checkpoint or seal.
+        """
         return step.is_replay and _seals.is_from_earlier_module(step) and step.number > max(self._claim.number, self._accepted)
 
 

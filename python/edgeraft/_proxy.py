@@ -1,4 +1,8 @@
-"""What `replicate` returns: it stands for the program's object."""
+"""What `replicate` returns: a stand-in for the program's object.
+
+A method with `@command` becomes a call. Any other method or attribute becomes a read. Assignments are refused, because they would
+change only one program's copy.
+"""
 from __future__ import annotations
 
 import inspect
@@ -8,7 +12,7 @@ from typing import Any, Callable, NamedTuple, TypeVar, cast
 from ._http import run
 from ._replica import Replica
 
-Finish = Callable[[Coroutine[Any, Any, Any]], Any]  # runs a call, or leaves it to the caller's await
+Finish = Callable[[Coroutine[Any, Any, Any]], Any]  # Such a function runs a call, or leaves it to the caller's await.
 T = TypeVar("T")
 
 
@@ -31,7 +35,7 @@ class _Link(NamedTuple):
 
 
 class Proxy:
-    """It has no public names of its own, so that all belong to the object."""
+    """The stand-in for an object. It has no public names of its own, so that none hides a name of the object."""
 
     _edgeraft: _Link
 

@@ -24,17 +24,20 @@ class _Counts(NamedTuple):
     paused: int
     failed: int
     bytes: int
-    full: bool = False  # it refuses jobs, or nearly does
+    full: bool = False  # The queue refuses jobs, or nearly does.
 
 
 class QueueInfo(_Counts):
-    """The number of a queue's jobs in each state, and their size. The tuple keeps its length, because programs unpack it."""
+    """The number of a queue's jobs in each state, and their size.
+
+    Newer fields are attributes outside of the tuple, because programs unpack the tuple and rely on its length.
+    """
 
     scheduled = 0
-    # These are None until all members are upgraded.
+    # The next three fields are None until all members are upgraded.
     workers: int | None = None
-    oldest: float | None = None  # the age in seconds of the oldest job that is waiting, running or paused
-    still_for: float | None = None  # the seconds for which there have been such jobs, and no worker has got or finished one
+    oldest: float | None = None  # This is the age in seconds of the oldest job that is waiting, running or paused.
+    still_for: float | None = None  # For this many seconds there have been such jobs, and no worker has got or finished one.
 
     def __repr__(self) -> str:
         return "QueueInfo(" + ", ".join(f"{name}={value!r}" for name, value in {**self._asdict(), **vars(self)}.items()) + ")"
@@ -43,8 +46,8 @@ class QueueInfo(_Counts):
 class Queued(NamedTuple):
     """The result of a put with `outbox=True`."""
 
-    committed: bool  # False: only this device has the job so far
-    id: int | None  # of the job, or of the first one of a batch; None unless it is committed
+    committed: bool  # False means that only this device has the job so far.
+    id: int | None  # This is the ID of the job, or of a batch's first job. It is None unless the job is committed.
 
 
 async def list_queues(agent: Agent, stale: bool, idle: bool) -> list[QueueInfo]:
@@ -68,6 +71,7 @@ def _options(attempts: int | None, after: Duration | None, within: Duration | No
         "attempts": attempts,
         "after": milliseconds(to_seconds(after, "after") or None),
         "within": milliseconds(to_seconds(within, "within")),
+        # The uptime dates the first try. Without it, a put that waits through an outage would get a new deadline with each try.
         "uptime": milliseconds(clock()) if within else None,
         "ordered": "true" if ordered else None,
     }
@@ -153,7 +157,7 @@ class AsyncQueue:
     async def drop(self, id: int | None = None, *, state: str | None = None) -> int:
         if (id is None) == (state is None):
             raise TypeError('drop takes either the id of a job or a state, such as state="failed"')
-        if state == "outbox":  # a repetition could remove newer jobs
+        if state == "outbox":  # This request is not repeated, because a repetition could remove newer jobs.
             _, answer = await self._agent.attempt("DELETE", route("queues", self.name, "outbox"), None, clock() + self._agent.timeout)
             return int(json.loads(answer)["count"])
         return await self._change("drop", id, state)
@@ -163,7 +167,7 @@ class AsyncQueue:
 
 
 class Queue:
-    """Jobs that stay until they are done. Each `for` over it is a worker of its own, so threads may share it."""
+    """A queue, whose jobs stay until they are done. Each `for` over it is a worker of its own, so threads may share a queue."""
 
     def __init__(self, calls: AsyncQueue) -> None:
         self._calls = calls
@@ -191,9 +195,12 @@ class Queue:
 
     def put(self, value: Value, *, attempts: int | None = None, after: Duration | None = None, within: Duration | None = None,
             ordered: bool = False, outbox: bool = False, idempotency_key: str = "") -> int | Queued:
-        """Adds a job and returns its ID. The job is set aside after it has failed `attempts` times. It begins no earlier
-        than `after` seconds from now, and is set aside unless it begins `within` seconds from then. Later jobs wait
-        for an `ordered` one through its failures. With `outbox` the call needs no quorum, and returns a `Queued`."""
+        """Adds a job and returns its ID.
+
+        The job is set aside after it has failed `attempts` times. It begins no earlier than `after` seconds from now, and is set
+        aside unless it begins `within` seconds from then. Later jobs wait for an `ordered` job through its failures. With
+        `outbox` the call needs no quorum, and returns a `Queued`.
+        """
         put = partial(self._calls.put, value, attempts=attempts, after=after, within=within, ordered=ordered, idempotency_key=idempotency_key)
         return run(put(outbox=outbox))
 

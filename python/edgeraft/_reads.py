@@ -1,6 +1,19 @@
-"""Runs the methods that are no commands, so that they leave the state as its commands made it. No I/O happens here.
+"""Runs reads, which are the methods that are no commands, so that they leave the state as the commands made it.
 
-Reads fill their own copy of each cache, which lasts until the next command. Any other change is undone.
+No change by a read is stored. A read that has changed something falls into one of three cases:
+
+- It has filled a cache, or looked up a missing key of a defaultdict. A cache has a name that `_meaning.CACHE_NAME` matches, and
+  commands only empty it or fill it with the read's own code. Reads have their own copy of each cache, which lasts until the next
+  command.
+- It has changed something that only looks like a cache: a private attribute that commands do not fill with other code, an
+  attribute with a word of `_meaning.CACHE_WORD`, or a memo inside other data. The method may be a command that lacks its
+  decorator. So the read succeeds, but with a warning and the finding object_unsure. This needs a method that behaves like a read:
+  it computes its result, does more than store its arguments, and gives the same result when it runs again. A flag or a hit
+  counter beside a named cache causes no finding.
+- Any other change is undone, and raises state_changed.
+
+The whole state is checked at the first call of each read, at each call of a read whose source writes to more than caches, and
+otherwise while the time budget of `_stray_changes` lasts. No I/O happens here.
 """
 from __future__ import annotations
 
@@ -23,7 +36,7 @@ from ._results import Result
 from ._stray_changes import Baseline
 
 Look = Callable[[Any], Any]
-REPEATS = 8  # of a read whose result has changed, to see whether it always does
+REPEATS = 8  # A read whose second result differs runs this many more times, to see whether its result always changes.
 
 
 class Reads:
@@ -31,18 +44,19 @@ class Reads:
         self._machine = machine
         self._baseline = baseline
         self._notices = notices
-        self._caches = {name for name in vars(machine.target) if machine.is_cache(name)}  # reads may show further ones
-        self._filled: dict[str, Any] = {}  # their copies
-        self._cleared: set[str] = set()  # the reads that have passed a check
-        self._filling: set[str] = set()  # the reads that keep a memo inside of other data
+        self._caches = {name for name in vars(machine.target) if machine.is_cache(name)}  # Reads may reveal further caches.
+        self._filled: dict[str, Any] = {}  # These are the reads' own copies of the caches.
+        self._cleared: set[str] = set()  # These reads have passed their last check.
+        self._filling: set[str] = set()  # These reads keep a memo inside other data, so each of their calls is checked.
 
     def forget(self) -> None:
         """Drops what reads have cached, because the state changes."""
         self._filled.clear()
 
     def run(self, name: str, look: Look) -> Any:
-        """Returns what `look` finds."""
+        """Returns what `look` finds in the object. Raises its exception, or StateError if it has changed the state."""
         baseline = self._baseline
+        # An earlier stray change is undone first, or the read would show it and get the blame for it.
         if baseline.data is None or not baseline.fits_outline():
             baseline.undo_stray_change()
         before = baseline.try_encode() if self._needs_check(name) else None
@@ -59,7 +73,8 @@ class Reads:
         return first.value
 
     def _check_cache_writes(self, name: str) -> None:
-        """What a method does to a cache is not checked, so only its source shows that it may be meant as a command."""
+        """Warns if the source of a read writes to a cache like a command. No check of the state sees that, because reads use a
+        copy."""
         footprint = self._machine.footprints.get(name)
         if footprint is None or not footprint.writes & self._caches:
             return
@@ -69,7 +84,10 @@ class Reads:
             self._notices.warn(name, _like_a_cache(name, filled))
 
     def _report_doubtful_cache(self, name: str, changed: list[str]) -> None:
-        """A write without its decorator can look just like a cache, so only a person can tell, by a name."""
+        """Reports the changed attributes that are not named as caches.
+
+        A write without its decorator can look just like a cache, so only a person can tell them apart, by choosing a name.
+        """
         machine = self._machine
         serves_cache = any(map(has_cache_name, machine.filled_by(name)))
         unnamed = [attribute for attribute in changed
@@ -92,11 +110,12 @@ class Reads:
         try:
             with self._own_caches():
                 return Result(look(self._machine.target), None)
-        except Exception as error:  # noqa: BLE001 - it is the read's result
+        except Exception as error:  # noqa: BLE001 - any exception is the read's result
             return Result(None, error)
 
     @contextlib.contextmanager
     def _own_caches(self) -> Iterator[None]:
+        """Swaps the reads' copies of the caches in for the time of one read."""
         state = vars(self._machine.target)
         pure = {name: state[name] for name in self._caches if name in state}
         state.update({name: copy.deepcopy(value) for name, value in pure.items() if name not in self._filled}, **self._filled)
@@ -109,7 +128,7 @@ class Reads:
             state.update(pure)
 
     def _check(self, name: str, look: Look, first: Result, before: bytes) -> None:
-        """Undoes what a read has changed, and raises an error unless that was only a cache."""
+        """Undoes what a read has changed, and raises StateError unless the change looks like a cache."""
         machine = self._machine
         codec = machine.codec
         self._cleared.add(name)
@@ -135,13 +154,16 @@ class Reads:
                 self._filling.add(name)
         finally:
             if not keeps_caches:
-                self.forget()  # a cache may say that what is undone now has been done
+                self.forget()  # A flag among the caches could say that a memo is there, which is undone now.
             machine.put_back(before)
             self._baseline.mark()
         self._report_doubtful_cache(name, changed)
 
     def _caches_among(self, changed: list[str], read: str, old: dict[str, Any]) -> list[str]:
-        """A private flag that changes together with a cache tells whether that is up to date."""
+        """Returns the changed attributes that count as caches.
+
+        A private flag that changes together with a cache counts too, because it tells whether the cache is up to date.
+        """
         caches = [attribute for attribute in changed if self._may_be_cache(attribute, read, old)]
         flags = [attribute for attribute in changed if attribute.startswith("_") and isinstance(old.get(attribute), bool)]
         footprint = self._machine.footprints.get(read)
@@ -149,7 +171,7 @@ class Reads:
         return sorted({*caches, *flags}) if fills_cache else caches
 
     def _may_be_cache(self, attribute: str, read: str, old: dict[str, Any]) -> bool:
-        """A private attribute that commands fill is data, unless it is built on demand."""
+        """Returns whether an attribute may be a cache. A private attribute that commands fill is data, unless it was None."""
         if has_cache_word(attribute):
             return True
         is_data = self._machine.is_filled_apart(attribute, read) and old.get(attribute) is not None
@@ -161,9 +183,10 @@ class Reads:
             self._caches.add(name)
             if name in state:
                 self._filled[name] = state[name]
-                state[name] = None  # so that put_back leaves the value alone
+                state[name] = None  # `put_back` would otherwise empty the reads' copy in place.
 
     def _is_setter(self, name: str, result: Result) -> bool:
+        """Returns whether a method looks like a setter. Without its source, a result of None says so."""
         footprint = self._machine.footprints.get(name)
         if footprint is None or footprint.is_setter is None:
             return result.value is None and result.error is None
@@ -174,6 +197,8 @@ class Reads:
         machine = self._machine
         second = self._try(look)
         is_same = _are_alike(first, second)
+        # A result that changes once and then stays is that of a command, such as a removal. A result with the time always
+        # changes.
         if not is_same and all(_are_alike(second, self._try(look)) for _ in range(REPEATS)):
             return False
         further = differing(after, comparable_form(machine.codec, machine.state(machine.target)))
@@ -187,5 +212,5 @@ def _like_a_cache(read: str, changed: list[str]) -> str:
 def _are_alike(one: Result, other: Result) -> bool:
     try:
         return type(one.error) is type(other.error) and bool(one.value == other.value)
-    except Exception:  # noqa: BLE001 - such as for the arrays of NumPy
+    except Exception:  # noqa: BLE001 - a comparison may raise, as for NumPy arrays
         return False

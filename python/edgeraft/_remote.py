@@ -1,4 +1,9 @@
-"""An object as the agent has it."""
+"""The agent's routes for one object, and the findings that a program reports there.
+
+object_stopped says that a program cannot go on, and is withdrawn when it has caught up. object_unsure says that a change may be
+lost, and stays until a person dismisses it. With EDGERAFT_REPLAY, a person accepts what the present code makes of the open steps
+up to a number.
+"""
 from __future__ import annotations
 
 import contextlib
@@ -13,8 +18,8 @@ from ._item import Error, NotFound
 from ._lease import clock
 
 ENCODING = "python"
-REPLAY_VARIABLE = "EDGERAFT_REPLAY"  # NAME:NUMBER, with commas between several
-REPORT_SECONDS = 3  # for which a program that is about to fail tries to say so
+REPLAY_VARIABLE = "EDGERAFT_REPLAY"  # The value is NAME:NUMBER, with commas between several.
+REPORT_SECONDS = 3  # A report or a handover waits this long for the agent.
 MAX_REPORT_BYTES = 4096
 UNCHECKED = (b"a program of an earlier release has stored the state, and no newer program has compared that with the outcomes in the log. "
              b"Callers have seen another state if the commands do not do the same each time, or were edited")
@@ -28,16 +33,16 @@ class Remote:
     def __init__(self, agent: Agent, name: str, version: int) -> None:
         self._agent = agent
         self._version = version
-        self._reported = False  # there may be a finding about this device
-        self._unsure = ""  # is to become a finding
-        self.loads = 0  # of checkpoints that this program could not compare with outcomes
-        self._checked_loads = 0
+        self._reported = False  # This flag is set while the object may have the finding object_stopped for this device.
+        self._unsure = ""  # This reason for object_unsure stays until the agent has taken it.
+        self.loads = 0  # The follower counts the checkpoints that this program has loaded without comparing them with outcomes.
+        self._checked_loads = 0  # `mark_checked` has asked the agent about this many of those loads.
         self.name = name
         self.path = route("objects", name)
         self.accepted = _accepted(name, os.environ.get(REPLAY_VARIABLE, ""))
 
     def through(self, agent: Agent) -> Remote:
-        """Returns a copy that uses another client, and still has to report what this one has."""
+        """Returns a copy that uses another client. The copy inherits the reports that are still to be made."""
         other = copy.copy(self)
         other._agent = agent
         return other
@@ -47,7 +52,7 @@ class Remote:
         return self._noted(await self._agent.fetch("PUT", self.path, {"version": self._version, "encoding": ENCODING}))
 
     async def open_stale(self) -> dict[str, Any]:
-        """Is `open`, but needs no leader if this device has the object as the program needs it."""
+        """Opens the object as `open` does, but needs no leader if this device has the object in the program's version."""
         with contextlib.suppress(NotFound):
             shown = await self.show(stale=True)
             if shown["version"] == self._version and shown.get("encoding") == ENCODING:
@@ -63,7 +68,7 @@ class Remote:
         except Error as error:
             if error.code != "wrong_version":
                 raise
-        await self.open()  # a restore may have brought back an earlier version
+        await self.open()  # A restore may have brought back an earlier version.
         return await self._agent.change("POST", self.path + "/append", {"version": self._version}, command)
 
     async def append_note(self, entry: bytes) -> int:
@@ -74,13 +79,16 @@ class Remote:
         await self._agent.call("PUT", self.path + "/checkpoint", position, data)
 
     async def mark_checked(self, position: Query, data: bytes) -> None:
-        """Records that a checkpoint agrees with the outcomes. After a load, the agent first reports one that lacks such a record."""
+        """Records that a checkpoint agrees with the outcomes.
+
+        After a load, the request has a reason. The agent reports that reason if its present checkpoint lacks such a record.
+        """
         loads = self.loads
         query = {**position, "sha256": hashlib.sha256(data).hexdigest()}
         try:
             await self._agent.call("PUT", self.path + "/checked", query, UNCHECKED if loads > self._checked_loads else b"")
         except Error as error:
-            if self.is_transient(error):  # or the agent is older, or full, and the checkpoint matters more
+            if self.is_transient(error):  # Any other error comes from an older or a full agent, and the checkpoint matters more.
                 raise
         else:
             self._checked_loads = loads
@@ -100,15 +108,14 @@ class Remote:
                      f"start it once with {REPLAY_VARIABLE}={self.name}:{number} in its environment")
 
     async def report(self, error: Error) -> None:
-        """Makes it a finding that this program cannot go on."""
+        """Reports the finding object_stopped. A failure is ignored, because the callers get the error anyway."""
         log.error("the object %s has stopped: %s", self.name, error)
         self._reported = True
         with contextlib.suppress(Error):
             await self._agent.attempt("PUT", self.path + "/stopped", None, clock() + REPORT_SECONDS, _cut(error.message))
 
     async def report_unsure(self, reason: str = "") -> bool:
-        """Makes it a finding that a change may be lost, or repeats an attempt that has failed. Returns False if another
-        attempt may succeed soon."""
+        """Reports the finding object_unsure, or repeats a report that has failed. Returns False if another try may succeed soon."""
         self._unsure = self._unsure or reason
         if self._unsure:
             try:

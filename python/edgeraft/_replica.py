@@ -1,4 +1,11 @@
-"""The commands and reads of a program on its object. The blocking client runs the same code."""
+"""The commands and reads of a program on its object, for asyncio and for the blocking client.
+
+A command returns when the view has its result. A linearizable read asks the agent for the object's newest number, and waits until
+the view has come so far. A stale read needs no leader, and also shows the open steps that this program has run. Reads return
+copies, because the state changes while the caller uses a value.
+
+A forked child follows the object anew. A program that ends in order first records the outcomes that it still owes.
+"""
 from __future__ import annotations
 
 import atexit
@@ -22,17 +29,17 @@ from ._machine import LOCAL_TYPES, Machine
 from ._remote import Remote
 from ._results import Result, detached
 
-MAX_CALLS = 32  # at the agent at a time; further ones wait here
-AHEAD_SECONDS = 1  # for which a stale read waits for the outcome of a step that has run already
-EXIT_WAIT_SECONDS = 10  # for which a program that ends waits for the cluster
+MAX_CALLS = 32  # This many calls are at the agent at a time, and further calls wait in the program.
+AHEAD_SECONDS = 1  # A stale read waits this long for the outcome of a step that has run already.
+EXIT_WAIT_SECONDS = 10  # A program that ends waits this long for each answer of the cluster.
 
 _replicas: weakref.WeakSet[Replica] = weakref.WeakSet()
-_starting = threading.Lock()  # for the followers of a forked child
+_starting = threading.Lock()  # This lock lets only one thread start the follower of a process.
 
 
 def _after_fork() -> None:
     global _starting
-    _starting = threading.Lock()
+    _starting = threading.Lock()  # A thread of the parent may have held the old lock, and that thread does not exist here.
     for replica in _replicas:
         replica.disown()
 
@@ -45,7 +52,7 @@ def _at_exit() -> None:
 
 @functools.cache
 def _record_at_end_of_child(process: int) -> None:
-    """A child of `multiprocessing` ends without atexit."""
+    """Registers `_at_exit` with multiprocessing, whose children end without atexit. The cache makes it once for each process."""
     if "multiprocessing.util" in sys.modules:
         sys.modules["multiprocessing.util"].Finalize(None, _at_exit, exitpriority=0)
 
@@ -54,7 +61,7 @@ os.register_at_fork(after_in_child=_after_fork)
 
 
 class Replica:
-    """It closes when the program drops the object, unless hooks listen to that."""
+    """One replicated object of a program. The replica closes when the program drops the object, unless a hook listens."""
 
     def __init__(self, agent: Agent, name: str, target: object, listener: Listener, stale: bool, types: Iterable[type]) -> None:
         self.machine = Machine(target, types)
@@ -62,13 +69,17 @@ class Replica:
         self._agent = agent
         self._remote = Remote(agent, name, self.machine.newest)
         self._listener = listener
-        self._listened_to = target if listener.listens() else None  # keeps it alive
-        self._process = 0  # in which the follower runs
+        self._listened_to = target if listener.listens() else None  # This reference keeps the object alive for the hooks.
+        self._process = 0  # This is the ID of the process in which the follower runs, or 0 before its start.
         self._closed = False
         _replicas.add(self)
 
     async def start(self) -> None:
-        """Returns when the object has caught up. A program that ends soon has then stored what was due, if there is room."""
+        """Returns when the object has caught up.
+
+        Unless the start is stale, it also waits for the hooks and for a due checkpoint. A program that ends soon has then stored
+        that checkpoint, if there is room.
+        """
         try:
             shown = await (self._remote.open_stale() if self.stale else self._remote.open())
         except Error as error:
@@ -96,10 +107,10 @@ class Replica:
             self._follower.end(Error("closed", "this replicated object was closed"))
 
     def record_at_end(self) -> None:
-        """Records what only this program knows. It blocks, because an event loop may have ended by then."""
+        """Records what only this program knows. The call blocks, because an event loop may have ended by then."""
         if self._process == os.getpid() and not self._follower.condition.ended:
             agent = Agent(Blocking(), self._agent.path, min(self._agent.timeout, EXIT_WAIT_SECONDS))
-            with contextlib.suppress(Error):  # another program settles the steps then, and reports that
+            with contextlib.suppress(Error):  # After a failure, another program settles the steps, and reports that.
                 run(self._follower.settler.record_at_end(self._remote.through(agent)))
 
     def disown(self) -> None:
@@ -130,7 +141,7 @@ class Replica:
         return result.value
 
     async def read(self, name: str, look: Callable[[Any], Any], *, stale: bool) -> Any:
-        """Returns a copy of what look finds. Unless it may be stale, every acknowledged command is applied first."""
+        """Returns a copy of what `look` finds. Unless the read is stale, every acknowledged command is applied first."""
         follower = self._following()
         view = follower.view
         found = []
@@ -143,10 +154,11 @@ class Replica:
             found.append(view.look(name, copy, stale=stale))
             return True
 
+        # A hook or a command holds up the stream, so it would wait for itself. It reads the state that is there.
         if self._is_within(follower):
             with follower.condition.guard:
                 return copy(self.machine.target) if view.runner.is_running else view.look(name, copy, stale=False)
-        early = view.early  # its method may have woken this reader
+        early = view.early  # The method of an early call may have woken this reader, who must then see that call.
         if stale:
             began = view.ahead_at
             await follower.condition.until(lambda: not view.hides_a_run() or view.ahead_at != began, began + AHEAD_SECONDS - clock())
@@ -186,7 +198,7 @@ class Replica:
         _record_at_end_of_child(os.getpid())
 
     async def _commit(self, follower: Follower, entry: bytes) -> tuple[Result, StateError | None]:
-        """Returns the result of a step, and what is wrong with the state after it."""
+        """Commits a step, and returns its result and any problem with the state after it."""
         view = follower.view
         answers: list[tuple[Result, StateError | None]] = []
 
@@ -203,7 +215,7 @@ class Replica:
             at = await self._append(follower, with_outcome, registered)
             try:
                 await self._until(lambda: is_answered() or view.lineage != at["lineage"] or view.shows(at["number"]), late="result_lost")
-                if not answers:  # the stream may have been in an earlier lineage
+                if not answers:  # The stream may have been in an earlier lineage, so the step can still come.
                     await self._reach(await self._remote.show(), lambda: is_answered() or True)
             except Error as error:
                 code = "result_lost" if follower.settler.stuck() else error.code
@@ -211,13 +223,14 @@ class Replica:
         finally:
             with follower.condition.guard:
                 view.stop_waiting(sender, is_answered=bool(answers))
-            if not answers:  # a read may wait for the step
+            if not answers:  # A read may wait for this early call.
                 follower.condition.wake()
         if not answers:
             raise Error("result_lost", f"the command was committed as number {at['number']}, but a checkpoint or a restore has replaced it; do not repeat it unseen")
         return answers[0]
 
     async def _append(self, follower: Follower, with_outcome: bytes, registered: bytes) -> dict[str, Any]:
+        """Appends a call with its outcome, or without the outcome if the entry would be too large."""
         entry = with_outcome if len(with_outcome) <= follower.settler.entry_bytes else registered
         try:
             return await self._remote.append(entry)
@@ -241,7 +254,7 @@ class Replica:
 
         await self._reach(shown, look)
         if has_additions:
-            with contextlib.suppress(Error):  # a full cluster can still be read
+            with contextlib.suppress(Error):  # A full cluster refuses the step, but must still be readable.
                 await self._commit(follower, LOAD)
             await self._reach(await self._remote.show(), then)
 
@@ -260,13 +273,14 @@ class Replica:
                 follower.view.readers -= 1
 
     async def _reach_in(self, lineage: str, shown: dict[str, Any], then: Callable[[], bool]) -> bool:
-        """Returns False if the stream leaves this lineage first."""
+        """Waits as `_reach` does. Returns False if the stream leaves this lineage first."""
         follower = self._follower
         view = follower.view
         reached = False
 
         def look() -> bool:
             nonlocal reached
+            # The newest checkpoint must have been judged, because it may replace the state that the read would show.
             is_current = follower.caught_up and view.lineage == shown["lineage"] and view.compared >= shown["checkpoint"]
             reached = is_current and view.shows(shown["number"]) and then()
             return reached or view.lineage != lineage
@@ -276,7 +290,8 @@ class Replica:
         return reached
 
     async def _until(self, done: Callable[[], bool], *, patient: bool = False, late: str = "no_leader") -> None:
-        """Waits for a condition. Unless it is patient, it gives up after the client's timeout without any step."""
+        """Waits until `done` returns True. Unless `patient`, it raises the code `late` after the client's timeout without any
+        step."""
         follower = self._following()
 
         def look() -> bool:

@@ -1,4 +1,8 @@
-"""The result of a step, and the form in which an outcome records it."""
+"""The result of a step, and the form in which an outcome records it.
+
+The recorded text is the JSON `[VALUE]` or `{"raised":[MODULE, CLASS, ARGUMENTS, ATTRIBUTES]}`, in the form of `_typed`. In place
+of more than MAX_RESULT_BYTES, it is `{"crc32":N}` of that JSON. It is empty if the result has no typed form.
+"""
 from __future__ import annotations
 
 import copy
@@ -28,7 +32,7 @@ def detached(value: Any) -> Any:
 
 
 def record(codec: Codec, result: Result) -> str:
-    """Returns only a checksum of a long result, and "" for one with a type that cannot be stored."""
+    """Returns the text that an outcome records for a result."""
     try:
         node = codec.typed(_parts_of(result.error) if result.error else result.value)
         text = _json.dump({"raised": node} if result.error else [node]).decode()
@@ -50,12 +54,12 @@ def recall(codec: Codec, text: str) -> Result | None:
 
 def _parts_of(error: BaseException) -> list[Any]:
     kind = type(error)
-    arguments = _builtin_base(kind).__reduce__(error)[1]  # has the file name of an OSError, which `args` lacks
+    arguments = _builtin_base(kind).__reduce__(error)[1]  # Unlike `args`, this has the file name of an OSError.
     return [kind.__module__, kind.__qualname__, list(arguments), vars(error)]
 
 
 def _error_of(module: str, name: str, arguments: list[Any], attributes: dict[str, Any]) -> BaseException:
-    """Leaves out the __init__ of the program's class, whose parameters may be any."""
+    """Builds a recorded exception. The __init__ of the program's class does not run, because it may have any parameters."""
     kind: Any = sys.modules[module]
     for part in name.split("."):
         kind = vars(kind)[part]

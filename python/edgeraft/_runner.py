@@ -1,7 +1,7 @@
-"""Runs steps on the program's object, and keeps that in line with the ledger. No I/O happens here.
+"""Runs steps on the program's object, and keeps the object in line with the ledger.
 
-The object is only a workbench: it may be ahead of the ledger, or have come out otherwise than the log says. Before it
-serves again, its encoding is compared with the ledger's bytes, and those are loaded if they differ.
+The object is only a working copy: it may be ahead of the ledger, or have come out otherwise than the log says. Before the object
+serves again, its encoding is compared with the ledger's bytes, and those are loaded if they differ. No I/O happens here.
 """
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ from ._results import Result, record
 from ._stray_changes import Baseline
 from ._text import Text
 
-MAX_RESULTS_BYTES = 1 << 20  # of one outcome; further results are not recorded
+MAX_RESULTS_BYTES = 1 << 20  # When the results of one outcome reach this size, further results are not recorded.
 
 
 class OwnOutcome(NamedTuple):
-    """An outcome that this program has made, with the results as they were returned."""
+    """An outcome that this program has made, with the results as the methods returned them."""
 
     before: str
     after: str
@@ -30,16 +30,23 @@ class OwnOutcome(NamedTuple):
 
 
 class Runner:
+    """The program's object, and how it stands to the ledger. The callers hold the guard of the follower's condition."""
+
     def __init__(self, machine: Machine, notices: Notices) -> None:
         self._machine = machine
         self.baseline = Baseline(machine)
         self.reads = Reads(machine, self.baseline, notices)
-        self._base: State | None = None  # to which the object was aligned, if it has run only `ahead` since
-        self.ahead: dict[Step, Result] = {}  # the oldest open steps, which have run from the ledger's state
-        self.shown: object = None  # the object while callers have seen those steps, so that they do not run again and it stays alive
-        self.ran = 0  # the number of the newest step that has had its side effects in this program
-        self.is_running = False  # a method of the program is
-        self._own_outcomes: dict[str | int, list[OwnOutcome]] = {}  # by their first step, while that is open
+        # While this is set, the object is that state plus the steps in `ahead`. `align` sets it, and `discard` clears it.
+        self._base: State | None = None
+        self.ahead: dict[Step, Result] = {}  # These oldest open steps have run on the ledger's state. `discard` empties the dict.
+        # This refers to the object while callers may have seen the steps in `ahead`, and is otherwise None. Those steps must then
+        # not run again, and the object must stay alive until their outcome is made. The burst and the proposer set the field. A
+        # proposal clears it, and so does `discard`.
+        self.shown: object = None
+        self.ran = 0  # This is the number of the newest step that has had its side effects in this program.
+        self.is_running = False  # This flag is set while a step runs the program's code.
+        # `conclude` files each outcome under the `_key` of its first step. It stays until that step is settled or forgotten.
+        self._own_outcomes: dict[str | int, list[OwnOutcome]] = {}
 
     def discard(self) -> None:
         """Gives up the steps that have run ahead. The object stays as it is, so `align` is cheap if they come to count."""
@@ -48,11 +55,11 @@ class Runner:
         self.shown = None
 
     def forget(self, sender: str | None = None) -> None:
-        """Drops the attempts for a step that may never be committed, or for all steps."""
+        """Drops this program's outcomes for a step that may never be committed, or for all steps."""
         self._own_outcomes = {key: outcomes for key, outcomes in self._own_outcomes.items() if sender not in (None, key)}
 
     def align(self, state: State) -> bool:
-        """Gives the object a state of the ledger. Returns whether it had that already."""
+        """Gives the object a state of the ledger. Returns whether the object had that state already."""
         if self._base is state and not self.ahead:
             return True
         machine = self._machine
@@ -68,7 +75,7 @@ class Runner:
         return loaded is not None and found == loaded
 
     def run(self, step: Step, *, skips: bool = False) -> None:
-        """Runs the next step. Unless it `skips` a step that this program cannot run, that raises Lacking."""
+        """Runs the next step. A step that this program cannot run raises Lacking, or with `skips` gets a TypeError as its result."""
         self.reads.forget()
         self.baseline.drop()
         self.is_running = True
@@ -79,7 +86,7 @@ class Runner:
                 raise
             self.ahead[step] = Result(None, TypeError(str(lack)))
         except BaseException:
-            self.discard()  # the step has run in part
+            self.discard()  # The step has run in part, so the object must be aligned again.
             raise
         finally:
             self.is_running = False
@@ -101,8 +108,10 @@ class Runner:
         return Outcome(steps[0].number, steps_sum(steps), before.sum, after.sum, change, self._recorded(results)), after
 
     def follow(self, settlement: Settlement, *, runs: bool) -> list[Result] | None:
-        """Takes settled steps, and `runs` them unless they have had their side effects here. Returns this program's own
-        results if it has made the same of the same state."""
+        """Takes settled steps. With `runs`, it also runs them, unless they have had their side effects in this program.
+
+        Returns this program's own results if it has made the same of the same state, and otherwise None.
+        """
         own = self._take_own_results(settlement)
         if own or not runs or settlement.steps[-1].number <= self.ran or any(step.switches_to for step in settlement.steps):
             self.discard()
@@ -115,6 +124,7 @@ class Runner:
         return results if self.align(settlement.after) else None
 
     def _take_own_results(self, settlement: Settlement) -> list[Result] | None:
+        """Drops this program's outcomes for settled steps. Returns the results of the outcome that equals the settlement, if any."""
         outcomes = self._own_outcomes.get(_key(settlement.steps[0]), [])
         for step in settlement.steps:
             self._own_outcomes.pop(_key(step), None)
@@ -131,5 +141,5 @@ class Runner:
 
 
 def _key(step: Step) -> str | int:
-    """A step that runs before its commit has no number yet."""
+    """Identifies a step by its sender if possible, because a step that runs before its commit has no number yet."""
     return step.sender if step.settles else step.number

@@ -1,7 +1,8 @@
-"""The checksums of the module of release 0.5, which runs commands again where this one applies outcomes.
+"""The state checksums of the module of release 0.5, which replays commands where this module applies outcomes.
 
-That module claims the digest of its state in each call and in each seal. So this one can check what it makes of such
-commands, and gives that module the same means. No I/O happens here.
+That module sends a claim in each call and in each seal: the digest of its state after some number. This module checks its own run
+of such commands against the claim. It also sends claims, so that the earlier module can check its replay. The digest must
+therefore stay exactly as release 0.5 computes it. No I/O happens here.
 """
 from __future__ import annotations
 
@@ -14,23 +15,23 @@ from ._entries import Settles, Step
 from ._machine import Machine
 from ._meaning import SMALL_BYTES, comparable_form
 
-KIND_DIGITS = 4  # begin a digest, and tell which attributes it covers
+KIND_DIGITS = 4  # This many digits at the start of a digest tell which attributes it covers.
 
 
 class Claim(NamedTuple):
     number: int
-    digest: str  # of the sender's state after that number
-    attributes: list[str]  # of that state, if they are given
-    is_witness: bool  # the sender has only run the commands of others
+    digest: str  # This is the digest of the sender's state after `number`.
+    attributes: list[str]  # The list of that state's attributes is empty unless the sender gives it.
+    is_witness: bool  # The sender has only run the commands of other programs.
 
 
 def is_from_earlier_module(step: Step) -> bool:
-    """Its caller has got a result that no outcome records."""
+    """Returns whether an earlier module has sent a step. Its caller then gets a result that no outcome records."""
     return bool(step.sender) and step.settles is Settles.ANYONE
 
 
 def parse_claim(entry: bytes) -> Claim | None:
-    """Returns the claim in a call or a seal of an earlier module."""
+    """Returns the claim in a call or a seal of an earlier module, or None."""
     try:
         fields = json.loads(entry)
         number, theirs = fields["after"]
@@ -49,10 +50,10 @@ def encode_seal(machine: Machine, number: int, data: bytes) -> bytes:
 
 
 def agrees(machine: Machine, claim: Claim, data: bytes, before: bytes) -> bool | None:
-    """Compares a claim with a state that has come from the state `before`. Returns None if they have other attributes."""
+    """Compares a claim with a state that has come from the state `before`. Returns None if their attributes differ."""
     state = machine.decode(data)
     earlier = list(machine.decode(before)) if before else []
-    for attributes in list(state), claim.attributes, earlier:  # this program may have further ones
+    for attributes in list(state), claim.attributes, earlier:  # This program may have more attributes than the sender.
         if attributes and state.keys() >= set(attributes):
             part = data if attributes == list(state) else machine.codec.encode_state({name: state[name] for name in attributes})
             mine = _digest(machine, part, attributes)
@@ -62,7 +63,8 @@ def agrees(machine: Machine, claim: Claim, data: bytes, before: bytes) -> bool |
 
 
 def _digest(machine: Machine, data: bytes, attributes: list[str]) -> str:
-    """That of a large state ignores caches, the defaults of a defaultdict, and the order of text keys."""
+    """Returns the digest of a state. For a large state, it ignores caches, the defaults of a defaultdict, and the order of text
+    keys."""
     is_small = len(data) <= SMALL_BYTES
     caches = [] if is_small else sorted(filter(machine.is_cache, attributes))
     is_exact = is_small or not (caches or b'["defaultdict",' in data)

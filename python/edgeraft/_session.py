@@ -1,4 +1,9 @@
-"""Sessions: hidden locks that last as long as their program. All of this blocks, and runs in the background."""
+"""Sessions: hidden locks that last as long as their program.
+
+A session is renewed through any outage, and ends only with its release or with a final refusal of the agent. A lease that is
+taken from a session runs out sooner, after SAFE_SHARE of the TTL without a renewal. All calls here block, so they run in the
+background thread, also under asyncio.
+"""
 from __future__ import annotations
 
 import contextlib
@@ -16,11 +21,11 @@ from ._lease import Lease, clock
 
 log = logging.getLogger("edgeraft")
 
-TRY_SECONDS = 5.0  # for one request, apart from its wait for a job
-LONGEST_PAUSE = 2.0  # seconds between two tries
-RENEWALS_PER_TTL = 5  # the agent demands 4
-SAFE_SHARE = 0.8  # of the TTL, counted from just before a renewal was asked for
-# These end without the program's help.
+TRY_SECONDS = 5.0  # One request may take this long, apart from its wait for a job.
+LONGEST_PAUSE = 2.0  # The pause between two tries is at most this many seconds.
+RENEWALS_PER_TTL = 5  # The agent demands at least 4.
+SAFE_SHARE = 0.8  # A renewal counts for this share of the TTL, from just before its request.
+# The causes of these errors end without the program's help, so workers and presences wait.
 TEMPORARY = TRANSIENT | {"unreachable", "not_founded", "upgrade_needed", "old_member", "lock_held", "lock_lost", "log_full", "disk_full"}
 
 
@@ -30,7 +35,7 @@ def blocking(agent: Agent) -> Agent:
 
 def ask(agent: Agent, method: str, path: str, query: Query, body: bytes = b"", seconds: float = TRY_SECONDS,
         headers: dict[str, str] | None = None) -> bytes:
-    """Makes one request. The agent gives up first, because it knows the reason."""
+    """Makes one request. The agent gets a shorter timeout, because only the agent knows the reason for a delay."""
     return run(agent.attempt(method, path, {**query, "timeout": milliseconds(0.9 * seconds)}, clock() + seconds, body, headers))[1]
 
 
@@ -56,7 +61,10 @@ class Backoff:
 
 
 class Session:
-    """One session, which a thread of its own renews until it is released or lost."""
+    """One session, which a thread of its own renews until it is released or lost.
+
+    `_guard` protects `_safe_until` and `_lease`. Once `ended` is set, it stays set, and the newest lease has ended.
+    """
 
     def __init__(self, agent: Agent, ttl: float | None) -> None:
         self._agent = agent
@@ -65,16 +73,16 @@ class Session:
         self._token = granted["token"]
         self._ttl: float = granted["ttl_ms"] / 1000
         self._guard = threading.Lock()
-        self._safe_until = 0.0
-        self._lease: Lease | None = None
+        self._safe_until = 0.0  # Each renewal may raise this time, and nothing lowers it.
+        self._lease: Lease | None = None  # Only this newest lease is extended.
         self.interval = self._ttl / RENEWALS_PER_TTL
         self.fence: Query = {"lock": self._name, "token": self._token}
-        self.headers: Callable[[], dict[str, str]] = dict  # of each renewal
+        self.headers: Callable[[], dict[str, str]] = dict  # The consumer sets this function, which gives the headers of each renewal.
         self.ended = threading.Event()
         threading.Thread(target=self._keep_renewing, name="edgeraft session", daemon=True).start()
 
     def lease(self) -> Lease:
-        """Returns a lease that a recent renewal confirms. Further renewals extend it, in place of the last one."""
+        """Returns a new lease that a recent renewal confirms. Further renewals extend this lease, and no longer the previous one."""
         if self._safe_until - clock() < self._ttl / 2:
             self._renew()
         with self._guard:
@@ -92,14 +100,14 @@ class Session:
         if self.ended.is_set():
             return
         self._end()
-        with contextlib.suppress(Error):  # the agent frees it after its TTL
+        with contextlib.suppress(Error):  # If the release fails, the agent frees the session after its TTL.
             ask(self._agent, "POST", route("locks", self._name, "release"), {"token": self._token})
 
     def _acquire(self, ttl: float | None) -> Any:
         try:
             return json.loads(ask(self._agent, "POST", route("locks", self._name, "acquire"), {"ttl": milliseconds(ttl)}))
         except Error as error:
-            if error.code == "bad_request" and self._name in error.message:  # an older agent refuses the tilde
+            if error.code == "bad_request" and self._name in error.message:  # An older agent refuses the tilde in the name.
                 raise Error("upgrade_needed", "the agent of this device is too old for queues and presence; upgrade it") from error
             raise
 

@@ -1,4 +1,8 @@
-"""The results that callers and hooks get of settled steps. No I/O happens here."""
+"""The results that callers and hooks get of settled steps.
+
+The log has each short result of a storable type. Any other result comes from a run of this program, and only if that run has led
+to the same state and agrees with any recorded checksum. Otherwise the result is the error result_lost. No I/O happens here.
+"""
 from __future__ import annotations
 
 import contextlib
@@ -13,7 +17,7 @@ from ._results import Result, recall, record
 
 
 class SettledResults:
-    """The log has each short result. Any other comes from a run of this program, and only if that has led to the same state."""
+    """The results of one settlement. `own` has the results of this program's run, if that has led to the settled state."""
 
     def __init__(self, machine: Machine, settlement: Settlement, own: list[Result] | None) -> None:
         self._machine = machine
@@ -22,8 +26,9 @@ class SettledResults:
         self._own = own
 
     def result(self, place: int) -> Result:
-        """Prefers the objects of an own run, because an exception has its traceback there."""
+        """Returns the result of the step at a place in the settlement."""
         recorded = self._settlement.results[place]
+        # The result of an own run goes first, because its exception has a traceback. A new run on a copy is the last resort.
         result = self._agreeing(self._own, place) or recall(self._machine.codec, recorded) or self._agreeing(self._confirmed, place)
         number = self.steps[place].number
         return result or Result(None, Error("result_lost", f"command {number} took effect, but its result is not stored, and this program gets another one"))

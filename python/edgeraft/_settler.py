@@ -1,4 +1,9 @@
-"""Appends the outcomes that a program offers."""
+"""Appends the outcomes that a program offers, one proposal at a time.
+
+A finding is sent before the outcome that it is about. Outcomes that exceed the agent's limit go in pieces. If the cluster has no
+room for an outcome, a checkpoint takes its place. If this program cannot settle the oldest step, it asks the other programs for
+their state, and reports object_stopped if none answers. When the program ends, the settler records what only this program knows.
+"""
 from __future__ import annotations
 
 import contextlib
@@ -16,34 +21,34 @@ from ._proposer import Obstacle, Proposal
 from ._remote import Remote
 from ._synchronization import Condition
 
-ENTRY_BYTES = 64 << 10  # the default of limits.command_bytes
+ENTRY_BYTES = 64 << 10  # This is the agent's default for limits.command_bytes.
 MIN_ENTRY_BYTES = 256
-NO_ROOM = {"state_full", "checkpoint_needed", "too_large"}  # for an outcome, where a checkpoint may still fit
+NO_ROOM = {"state_full", "checkpoint_needed", "too_large"}  # After these refusals of an outcome, a checkpoint may still fit.
 TRY_AGAIN = {"log_full", "disk_full"}
-FIRST_PAUSE = 0.1  # seconds between two tries
+FIRST_PAUSE = 0.1  # The pause between two tries doubles, from this number of seconds up to LAST_PAUSE.
 LAST_PAUSE = 10
-TICK_SECONDS = 0.05  # between two looks at the clock while steps are open
-# Another program gets so long to store a checkpoint that covers a step which this one cannot settle.
+TICK_SECONDS = 0.05  # While steps are open, the clock is checked this often, because time alone can make an outcome due.
+# Another program gets this long to store a checkpoint that covers a step which this program cannot settle.
 ASK_SECONDS = 3
-ASK_BYTES_A_SECOND = 200_000
+ASK_BYTES_A_SECOND = 200_000  # The wait grows with the size of the state, at this rate.
 
 
 class Settler:
-    """The guard of `signal` protects the keeper and the fields."""
+    """The task that settles steps. The guard of the condition protects the view and the fields."""
 
     def __init__(self, remote: Remote, machine: Machine, view: LedgerView, condition: Condition) -> None:
         self._remote = remote
         self._machine = machine
         self._view = view
         self._condition = condition
-        self.is_current = False  # a leader has confirmed the stream, and is still there
-        self.entry_bytes = ENTRY_BYTES  # that the agent takes, as far as is known
-        self._sending: Proposal | None = None
-        self._asked: Step | None = None  # the oldest open step when the others were last asked for their state
-        self._stuck: tuple[Step, Error] | None = None
+        self.is_current = False  # The follower sets this flag while a leader confirms the stream. Without it, `run` offers nothing.
+        self.entry_bytes = ENTRY_BYTES  # `_append` halves this limit whenever the agent finds an entry too large.
+        self._sending: Proposal | None = None  # `run` keeps its proposal here until it is sent, so that `record_at_end` can finish that.
+        self._asked: Step | None = None  # This was the oldest open step when the other programs were last asked for their state.
+        self._stuck: tuple[Step, Error] | None = None  # The error holds only while its step is the oldest open step.
 
     def stuck(self) -> Error | None:
-        """Returns why the oldest open step cannot be settled."""
+        """Returns why the oldest open step cannot be settled, or None."""
         return self._stuck[1] if self._stuck and self._is_oldest(self._stuck[0]) else None
 
     async def run(self) -> None:
@@ -61,14 +66,15 @@ class Settler:
                 await self._handle_obstacle(oldest[0], obstacle)
                 continue
             self._condition.wake()
-            while not await self._remote.report_unsure(finding):  # before the outcome that it is about, so that no crash hides it
+            # The finding goes first. After the outcome, a crash would leave no trace that the commands have run again.
+            while not await self._remote.report_unsure(finding):
                 await self._condition.sleep(FIRST_PAUSE)
             if proposal:
                 await self._send(proposal)
             self._sending = None
 
     async def record_at_end(self, remote: Remote) -> None:
-        """Records what only this program knows, at its end. It needs no task of the program to be running."""
+        """Records what only this program knows, when it ends. No other task of the program needs to be running."""
         view = self._view
         with self._condition.running():
             view.is_ending = True
@@ -82,6 +88,8 @@ class Settler:
             end_marker = view.end_marker() if view.has_called else None
             view.has_called = False
             finding = view.notices.take_finding()
+        # The order matters. The finding goes first, so that no later record hides it. The end marker follows the outcome, because
+        # it says that no result of the calls that are still open was seen.
         await remote.report_unsure(finding)
         if owed:
             try:
@@ -96,9 +104,9 @@ class Settler:
             await self._hand_over(remote, last)
 
     async def _hand_over(self, remote: Remote, last: Checkpoint) -> None:
-        """An earlier module would run this program's commands again. So it gets their state, or else a seal to check."""
+        """Gives the agent the last state, or else a seal of it, because an earlier module would replay this program's commands."""
         data = last.text.data
-        if len(data) <= SMALL_BYTES and self.is_current:  # vouching needs a leader
+        if len(data) <= SMALL_BYTES and self.is_current:  # `mark_checked` needs a leader.
             await remote.mark_checked(last.position(), data)
             await remote.hand_over("/checkpoint", {**last.position(), "later": "true"}, data)
         else:
@@ -117,7 +125,7 @@ class Settler:
             return any(step.number == proposal.last for step in self._view.ledger.open)
 
     async def _send(self, proposal: Proposal) -> None:
-        """Returns when the stream has brought the outcomes, or they are of no use any more."""
+        """Appends a proposal. Returns when the stream has brought its outcomes, or when they are of no use any more."""
         view = self._view
         ledger = view.ledger
         pause = FIRST_PAUSE
@@ -132,11 +140,12 @@ class Settler:
                 await self._condition.sleep(pause)
                 pause = min(2 * pause, LAST_PAUSE)
             else:
-                await self._condition.when(lambda: view.ledger is not ledger or ledger.number >= number, None)  # noqa: B023 - it is awaited at once
+                # Until the stream has brought the entry, its steps look open, and `run` would offer them again.
+                await self._condition.when(lambda: view.ledger is not ledger or ledger.number >= number, None)  # noqa: B023 - awaited at once
                 return
 
     async def _append(self, remote: Remote, proposal: Proposal) -> int:
-        """Returns the number of the last entry."""
+        """Appends the entries of a proposal, and returns the number of the last entry."""
         while True:
             entries = encode_outcomes(proposal.outcomes, proposal.last, os.urandom(8).hex(), self.entry_bytes)
             try:
@@ -147,8 +156,11 @@ class Settler:
                 self.entry_bytes //= 2
 
     async def _make_room(self, proposal: Proposal) -> bool:
-        """Stores the settled state. If that is stored already, it stores a checkpoint in place of the outcome. Returns
-        False if the outcome is only a guess, which can wait until its step is the oldest."""
+        """Stores the settled state, which frees the log. If that state is stored already, stores a checkpoint in place of the
+        outcome.
+
+        Returns False if the outcome rests on a guess. Such an outcome can wait until its step is the oldest.
+        """
         view = self._view
         with self._condition.guard:
             ledger = view.ledger
@@ -178,7 +190,7 @@ class Settler:
 
     async def _ask(self, oldest: Step) -> None:
         if not self._view.is_requested:
-            with contextlib.suppress(Error):  # without room, a program may still settle the step
+            with contextlib.suppress(Error):  # If the request finds no room, another program may still settle the step.
                 await self._remote.append_note(REQUEST)
         await self._condition.when(lambda: not self._is_oldest(oldest), ASK_SECONDS + self._view.ledger.state.text.size / ASK_BYTES_A_SECOND)
         self._asked = oldest

@@ -1,4 +1,8 @@
-"""Finds the source of a method, and of the program's own methods and functions that it names, at any depth."""
+"""Finds the source of a method, and of the program's own methods and functions that it names, at any depth.
+
+The search goes by names and runs no code. It leaves out libraries. Where a function's source is missing, all names in its
+bytecode are followed.
+"""
 from __future__ import annotations
 
 import ast
@@ -15,13 +19,13 @@ CONSTRUCTORS = {"__init__", "__post_init__"}
 
 
 class Source:
-    """The functions of one file, by name and first line. It is empty if the file is not there."""
+    """The functions of one file, by name and first line. A file that is missing or cannot be parsed has none."""
 
     def __init__(self, file: str, namespace: dict[str, Any]) -> None:
         linecache.checkcache(file)
         try:
             tree = ast.parse("".join(linecache.getlines(file, namespace)))
-        except (SyntaxError, ValueError, RecursionError):  # it is being edited, or has a thousand elifs
+        except (SyntaxError, ValueError, RecursionError):  # The file is being edited, or has a thousand elifs.
             tree = ast.parse("")
         functions = (node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef))
         self.functions = {(node.name, min(part.lineno for part in [node, *node.decorator_list])): node for node in functions}
@@ -36,10 +40,10 @@ class Walk:
         self._sources = sources
         self._seen: set[Any] = set()
         self.functions: list[ast.FunctionDef] = []
-        self.has_source = True  # of each function
+        self.has_source = True  # This flag is cleared when the source of any function is missing.
 
     def code(self, value: Any) -> None:
-        """Adds a function, or those that a member of a class stands for."""
+        """Adds a function, or the functions that a member of a class stands for."""
         kind = type(value)
         if kind is Command:
             self.code(value.at(self._version))
@@ -48,7 +52,7 @@ class Walk:
             self.code(value.fset)
         elif kind in (staticmethod, classmethod):
             self.code(value.__func__)
-        elif kind in (dict, list, tuple):  # a table of handlers
+        elif kind in (dict, list, tuple):  # The value may be a table of handlers.
             for entry in value.values() if kind is dict else value:
                 if type(entry) is FunctionType:
                     self.code(entry)
@@ -75,18 +79,18 @@ class Walk:
         else:
             self.has_source = False
             global_names = own_members = names
-        if "getattr" in global_names:  # it may pick any method
+        if "getattr" in global_names:  # The function may pick any method.
             own_members = own_members | {name for name in dir(self._object_class) if not name.startswith("__")}
         for name in global_names:
             self._global(function.__globals__, name, names)
         for base in self._object_class.__mro__:
             self._members(base, own_members)
-        for value in list(function.__globals__.values()):  # the state may hold their values
+        for value in list(function.__globals__.values()):  # The state may hold instances of any storable class of this module.
             if issubclass(type(value), type) and value not in self._object_class.__mro__ and form_of(value):
                 self._members(value, names)
 
     def _global(self, namespace: dict[str, Any], name: str, attributes: set[str]) -> None:
-        """Adds a global name, with those of its attributes that the code names."""
+        """Adds the value of a global name, and the attributes of that value which the code names."""
         key = (id(namespace), name, frozenset(attributes))
         if key in self._seen:
             return

@@ -1,4 +1,8 @@
-"""A condition variable for threads or tasks, which an error can end."""
+"""A condition variable for threads or tasks, which an error can end.
+
+Predicates run under the guard. Code that changes what a predicate reads calls `wake` afterwards. After `end`, every wait raises
+the first error that was passed to `end`.
+"""
 from __future__ import annotations
 
 import contextlib
@@ -14,10 +18,10 @@ class Condition:
         self._io = io
         self.guard = io.Lock()
         self.ended: Error | None = None
-        self._waiting: dict[Any, Callable[[], bool]] = {}  # the wakeup of each waiter, with its condition
+        self._waiting: dict[Any, Callable[[], bool]] = {}  # Each waiter has a wakeup here, with the predicate that `wake` tests.
 
     async def until(self, done: Callable[[], bool], patience: float | None) -> bool:
-        """Tests a condition under the guard after each step. Returns False after `patience` seconds without one."""
+        """Tests a predicate after each `wake`, until it is true. Returns False after `patience` seconds without a `wake`."""
         while True:
             with self.guard:
                 self._raise_end()
@@ -28,7 +32,7 @@ class Condition:
                 return False
 
     async def when(self, is_due: Callable[[], bool], seconds: float | None) -> bool:
-        """Is `until` for a condition that is rarely true and changes nothing. The waker tests it, so this task sleeps on."""
+        """Waits for a predicate that is rarely true and changes nothing. `wake` tests it, so that this task can sleep on."""
         with self.guard:
             self._raise_end()
             if is_due():
@@ -37,7 +41,7 @@ class Condition:
         return await self._wait(wakeup, seconds)
 
     async def sleep(self, seconds: float) -> None:
-        """Sleeps through all steps, but not through the end."""
+        """Sleeps through each `wake`, but not through `end`."""
         await self.when(lambda: False, seconds)
 
     def end(self, error: Error) -> None:
@@ -54,7 +58,7 @@ class Condition:
 
     @contextlib.contextmanager
     def running(self) -> Iterator[None]:
-        """Is the guard for code that may run commands."""
+        """Holds the guard and defers signal handlers, for code that may run commands."""
         with _interrupts.deferred(), self.guard:
             yield
 

@@ -1,4 +1,12 @@
-"""The `with` block of a job or a batch. The way in which it ends decides what the worker reports."""
+"""The `with` block of a job or a batch. The way in which the block ends decides what the worker reports:
+
+- A normal end reports done. If the program has seen `lost`, the work has probably stopped early, so the job goes back, or fails
+  if it is overdue.
+- An Exception, or SystemExit with an error, reports a failure.
+- KeyboardInterrupt, SystemExit without an error, and a cancellation give the job back.
+
+A job that the program drops without a block ends the session, which counts as a failure.
+"""
 from __future__ import annotations
 
 import math
@@ -13,7 +21,7 @@ from ._background import EXIT_WAIT_SECONDS
 from ._consumer import Consumer
 from ._http import run, when_dropped
 
-REASON_CHARACTERS = 1000  # the agent accepts 4 KiB
+REASON_CHARACTERS = 1000  # The agent accepts 4 KiB, and a character has at most 4 bytes.
 B = TypeVar("B", bound="BlockingTaken")
 A = TypeVar("A", bound="AsyncTaken")
 
@@ -26,6 +34,7 @@ class Taken:
         self._consumer = consumer
         self._attempt = delivery
         self._entered = False
+        # This finalizer is alive until the block ends.
         self._unfinished = when_dropped(self, partial(consumer.background.post, consumer.abandon))
         self.lost = agent.io.Lost(delivery.lease)
         delivery.start(agent.io.waker(self.lost))
@@ -43,15 +52,16 @@ class Taken:
 
     async def _exit(self, error: BaseException | None) -> None:
         background = self._consumer.background
+        # A forked child must not report on its parent's job.
         if background.is_inherited() or not self._unfinished.detach():
             return
         self._attempt.end()
         if self._attempt.is_overdue and self._attempt.lease.was_seen_lost():
             error = error or self._overdue()
-        if error is not None:  # a thread of the block may still work, and another worker gets the job
+        if error is not None:  # A thread of the block may still work while another worker gets the job, so it must see `lost`.
             self._attempt.lease.end()
         finish = partial(self._consumer.finish, self._attempt)
-        if error is None and self._attempt.lease.was_seen_lost():  # the block has probably stopped early
+        if error is None and self._attempt.lease.was_seen_lost():  # The block has probably stopped early, and `done` would lose the job.
             await background.call(self._agent.io, partial(finish, "return", b"", math.inf))
         elif error is None:
             await background.call(self._agent.io, partial(finish, "done", b"", math.inf))
@@ -80,6 +90,7 @@ class AsyncTaken(Taken):
         self._cutoff = self._agent.io.Cutoff()
         self._attempt.is_cancelled = self._cutoff.is_cancelled
         self._attempt.on_overdue = self._agent.io.deferred(self._cutoff.cancel)
+        # max_time may have passed before the block began.
         if self._attempt.is_overdue:
             self._attempt.on_overdue()
         return self

@@ -1,4 +1,10 @@
-"""The bytes of a state. To apply a change and to get the new checksum costs about as much as the change is long."""
+"""The bytes of a state, and their checksum.
+
+The checksum is a byte 1 and the state as a big-endian number, modulo PRIME, in lower-case hexadecimal. It can be computed from
+the remainders of any pieces. So a text consists of chunks, and only the chunks that a change touches are read again.
+
+A change lists the new state as texts in Latin-1, and as `[offset, length]` in the old state.
+"""
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
@@ -7,22 +13,22 @@ from itertools import accumulate
 from operator import attrgetter
 from typing import NamedTuple, Union
 
-# The checksum is the remainder of the bytes as a number, after a leading 1. So it can be computed from those of any pieces.
+# Checksums are stored, so this number never changes.
 PRIME = 0xD4CA1D7EEB376B590987
 CHUNK_BYTES = 4096
 
-Piece = Union[str, list[int]]  # new bytes as Latin-1, or [offset, length] of old ones
+Piece = Union[str, list[int]]
 Change = list[Piece]
 
 
 class Chunk(NamedTuple):
     data: bytes
     remainder: int
-    weight: int  # by which it shifts what comes before it
+    weight: int  # The remainder of the bytes before the chunk is multiplied by this factor.
 
 
 class Text:
-    """It never changes."""
+    """The immutable bytes of a state."""
 
     def __init__(self, chunks: list[Chunk]) -> None:
         self._chunks = chunks
@@ -42,9 +48,9 @@ class Text:
         return b"".join(chunk.data for chunk in self._chunks)
 
     def patched(self, change: Change) -> Text:
-        """Returns the text that consists of the pieces, whose ranges must lie within this one."""
+        """Returns the text that a change describes. The ranges of the change must lie within this text."""
         chunks: list[Chunk] = []
-        loose = bytearray()  # what follows those chunks
+        loose = bytearray()  # These bytes follow `chunks`, and are in no chunk yet.
         for piece in change:
             if isinstance(piece, str):
                 loose += piece.encode("latin-1")
@@ -54,7 +60,7 @@ class Text:
             first = bisect_left(self._offsets, start)
             last = bisect_right(self._offsets, end) - 1
             while first < last and 0 < len(loose) + self._offsets[first] - start < CHUNK_BYTES // 2:
-                first += 1  # or the chunks would become ever smaller
+                first += 1  # A short rest joins the next chunk, or the chunks would become ever smaller.
             if first >= last:
                 loose += self._cut(start, end)
                 continue

@@ -1,5 +1,11 @@
-"""Everyday Python values as JSON. An array is a tag and its parts, an object is a dict with text keys, and the rest is
-itself. The tags are stored, so they never change their meaning."""
+"""The typed form: everyday Python values as JSON.
+
+An array is a tag and its parts, an object is a dict with text keys, and any other JSON value stands for itself. The tags are
+stored, so they never change their meaning. A value of a program's class is stored with the name of the class; see `_classes`.
+
+A mutable value that occurs twice is written once. Its later places have `["same", N]`, where N counts the arrays and objects in
+the order of their ends. So the value is still one value after a load.
+"""
 from __future__ import annotations
 
 import dataclasses
@@ -20,7 +26,7 @@ from ._classes import Classes, form_of, name_of
 from ._json import MAX_DEPTH
 
 AS_TEXT: dict[type, tuple[str, Callable[[Any], str], Callable[[str], Any]]] = {
-    float: ("float", repr, float),  # NaN and the infinities
+    float: ("float", repr, float),  # Only NaN and the infinities need this form.
     bytes: ("bytes", lambda value: b64encode(value).decode(), b64decode),
     bytearray: ("bytearray", lambda value: b64encode(value).decode(), lambda text: bytearray(b64decode(text))),
     Decimal: ("decimal", str, Decimal),
@@ -37,13 +43,14 @@ MUTABLE = {list, set, dict, OrderedDict, Counter, defaultdict, deque, bytearray}
 
 
 class Writer:
-    """Turns one value into JSON's types. Raises TypeError if it would not come back as it is."""
+    """Turns one value into JSON's types. Raises TypeError if the value would not come back as it is."""
 
     def __init__(self, classes: Classes, *, skip_defaults: bool = False) -> None:
         self._classes = classes
-        self._skip_defaults = skip_defaults  # leave out what a mere look at a defaultdict adds
-        self._count = 0  # of the arrays and objects so far, in the order of their ends
-        self._mutable: dict[int, tuple[int, object]] = {}  # their numbers by ID; the value keeps its ID in use
+        self._skip_defaults = skip_defaults  # This flag leaves out what a mere lookup in a defaultdict adds.
+        self._count = 0  # This many arrays and objects have been finished.
+        # Each mutable value that was written has its number here, by ID. The reference keeps other values from getting that ID.
+        self._mutable: dict[int, tuple[int, object]] = {}
         self._depth = 0
 
     def write(self, value: Any) -> Any:
@@ -65,7 +72,7 @@ class Writer:
     def _node(self, kind: type, value: Any) -> Any:
         if kind is dict and all(type(key) is str for key in value):
             return self._fields(value)
-        if kind in (set, frozenset):  # their order differs from one process to the next
+        if kind in (set, frozenset):  # The order of a set differs between processes, but equal states need equal bytes.
             return [SEQUENCES[kind], *map(self.write, sorted(value, key=self._alone))]
         if kind in SEQUENCES:
             return [SEQUENCES[kind], *map(self.write, value)]
@@ -91,6 +98,7 @@ class Writer:
         return [self.write(part) for pair in pairs for part in pair]
 
     def _alone(self, value: Any) -> str:
+        """Returns a text by which a value can be sorted and compared. The numbering of shared values stays untouched."""
         if type(value) in (str, int):
             return ascii(value)
         writer = Writer(self._classes, skip_defaults=self._skip_defaults)
@@ -130,7 +138,7 @@ class Reader:
 
     def __init__(self, classes: Classes) -> None:
         self._classes = classes
-        self._values: list[Any] = []  # as Writer counts them
+        self._values: list[Any] = []  # A value's place in this list is the number that Writer gave it.
 
     def read(self, node: Any) -> Any:
         if type(node) is dict:
@@ -189,7 +197,7 @@ class Reader:
 
 
 def _build(kind: Any, fields: dict[str, Any]) -> Any:
-    """Makes a dataclass value without __init__, which has run once already. A new field gets its default."""
+    """Makes a dataclass value without __init__, which has run once already. A field that the class has gained gets its default."""
     for field in dataclasses.fields(kind):
         if field.name in fields:
             continue

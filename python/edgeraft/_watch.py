@@ -1,4 +1,8 @@
-"""Streams of changes and commands. They go on after every interruption."""
+"""Streams of changes and commands.
+
+A stream reconnects after every transient error, and resumes at its position; see `_position`. A caller that gives up a wait loses
+no item, because the fetch goes on and the next wait gets its item.
+"""
 from __future__ import annotations
 
 import logging
@@ -15,7 +19,7 @@ from ._notices import Outage
 from ._position import MARKS, Position
 
 log = logging.getLogger("edgeraft")
-QUIET_SECONDS = 10  # for which an agent may be away without a line in the log, as it is during a restart
+QUIET_SECONDS = 10  # An agent may be away for this long without a warning in the log, as it is during a restart.
 
 
 def _without_leader(prefix: str, stale: bool, commands: bool) -> str:
@@ -34,14 +38,14 @@ class Stream:
         self._stale = stale
         self._deadline = deadline
         self._wants_commands = commands
-        self._asks_commands = commands  # an older agent refuses that, and has the commands among the changes
-        self._is_recent_agent = True  # agents up to release 0.3 refuse some parameters
+        self._asks_commands = commands  # An older agent refuses that parameter, and sends the commands among the changes.
+        self._is_recent_agent = True  # This flag is cleared when the agent refuses a parameter, as releases up to 0.3 do.
         self._answer: Answer | None = None
         self._pause = FIRST_PAUSE
-        self._away_since: float | None = None  # the agent has not answered since then
+        self._away_since: float | None = None  # The agent has not answered since this time. A new connection clears the field.
         self._warned = False
         self._outage = Outage(_without_leader(prefix, stale, commands))
-        self._wakeup: Any = None  # an event that ends the pause between two connections
+        self._wakeup: Any = None  # `end` sets this event, which cuts the pause between two connections short.
         self.ended = False
 
     def end(self) -> None:
@@ -108,7 +112,7 @@ class Stream:
         position.interrupted(error)
         if not is_away:
             return False
-        self._asks_commands = self._wants_commands  # the agent may return upgraded
+        self._asks_commands = self._wants_commands  # The agent may come back upgraded.
         if self._away_since is None:
             self._away_since = clock()
             return True
@@ -119,19 +123,25 @@ class Stream:
 
 
 class Reader:
-    """Hands out the items of a stream. Where the caller may give up, a task fetches the item, so none is lost."""
+    """Hands out the items of a stream. Where the caller may give up, a task fetches the item, so that none is lost.
+
+    At most one fetch runs at a time. `_guard` protects `_arrived`, and `_outcome` is read only after `_arrived` is set.
+    """
 
     def __init__(self, io: Any, stream: Stream, items: AsyncGenerator[Item, None]) -> None:
         self.io = io
         self._stream = stream
         self._items = items
         self._guard = io.Lock()
-        self._arrived: Any = None  # an event, from the start of a fetch until its outcome is taken
+        self._arrived: Any = None  # This is an event from the start of a fetch until its outcome is taken, and otherwise None.
         self._outcome: Item | BaseException | None = None
         self._stop: Callable[[], object] = lambda: None
 
     async def next(self, timeout: float | None, *, aside: bool) -> Item | None:
-        """Returns None after the timeout. Raises StopAsyncIteration at the end."""
+        """Returns the next item, or None after the timeout. Raises StopAsyncIteration at the end.
+
+        With `aside`, the fetch runs in a thread or task of its own, so the caller may give up.
+        """
         with self._guard:
             if self._stream.ended:
                 raise StopAsyncIteration
@@ -158,7 +168,7 @@ class Reader:
     async def _fetch(self, arrived: Any) -> None:
         try:
             self._outcome = await self._items.__anext__()
-        except Exception as error:  # noqa: BLE001 - the caller gets it
+        except Exception as error:  # noqa: BLE001 - the caller gets the exception
             self._outcome = error
         finally:
             with self._guard:
@@ -177,7 +187,7 @@ class Reader:
                 self._stop()
 
     def _let_go(self) -> None:
-        run(cast(Any, self._items.aclose()))  # it does not suspend, under asyncio either
+        run(cast(Any, self._items.aclose()))  # Closing the generator does not suspend, not even under asyncio.
 
 
 class _Watching:
@@ -186,12 +196,12 @@ class _Watching:
         self._closer: object = None
 
     async def _next_aside(self, timeout: Duration | None) -> Item | None:
-        if self._closer is None:  # the task keeps the reader alive, but not this object
+        if self._closer is None:  # The task keeps the reader alive but not this object, so dropping the watch closes the reader.
             self._closer = when_dropped(self, self._reader.io.deferred(self._reader.close))
         return await self._reader.next(to_seconds(timeout, "timeout"), aside=True)
 
     def close(self) -> None:
-        """Ends the watch, and with it a loop over it in another thread or task."""
+        """Ends the watch. A loop over the watch in another thread or task ends too."""
         self._reader.close()
 
 

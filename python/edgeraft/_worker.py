@@ -1,4 +1,8 @@
-"""Loops over the jobs of a queue, one at a time or in batches."""
+"""Loops over the jobs of a queue, one at a time or in batches.
+
+A worker has one job or batch at a time, and serves one thread or task at a time. The requests run in the consumer's background
+thread, so a blocked event loop keeps its job, and a cancelled task can still give its job back.
+"""
 from __future__ import annotations
 
 import threading
@@ -19,20 +23,20 @@ W = TypeVar("W")
 
 
 class _Working(Generic[J]):
-    """Neither the consumer nor a job refers to this object, so `break` drops it and thereby ends the session."""
+    """What all workers share. Neither the consumer nor a job refers to this object, so `break` drops it and ends the session."""
 
     _job_type: type[J]
 
     def __init__(self, agent: Agent, queue: str, ttl: float | None, limits: Limits = NO_LIMITS, batch_size: int | None = None) -> None:
         self._agent = agent
         self._consumer = Consumer(agent, queue, ttl, limits, batch_size)
-        self._asking = threading.Lock()
+        self._asking = threading.Lock()  # A thread or task holds this lock while it waits for a job.
         self._last: J | None = None
         when_dropped(self, self._consumer.close)
 
     def close(self, *, finish: Duration | None = None) -> None:
-        """Ends the loop, also from another thread or a signal handler. A job in hand can still be finished.
-        After `finish` seconds, its `lost` is set."""
+        """Ends the loop, also from another thread or a signal handler. A job in hand can still be finished. After `finish`
+        seconds, the job's `lost` is set."""
         seconds = to_seconds(finish, "finish")
         if seconds is not None:
             self._consumer.background.post(partial(self._consumer.stop_after, seconds))
@@ -55,7 +59,7 @@ class _Working(Generic[J]):
             if self._consumer.closed:
                 return None
             if last and last._unfinished.alive:
-                self._consumer.is_tried = last._entered  # a missing `with` is not the job's fault
+                self._consumer.is_tried = last._entered  # A missing `with` is not the job's fault.
                 raise RuntimeError(f"{last._attempt.name} is unfinished: use it in a `with` block before you ask for the next one. "
                                    "To work on several at once, run several loops over the queue")
             self._last = job = await self._take(timeout)
@@ -68,19 +72,19 @@ class _Working(Generic[J]):
         consumer.wait = wait = Wait(timeout)
         try:
             while attempt := await consumer.background.call(self._agent.io, partial(consumer.take, wait)):
-                # This is a call of its own, because a busy event loop may have let the job's time pass.
+                # `begin` is a call of its own, because a busy event loop may have let the job's time pass since the take.
                 may_run = await consumer.background.call(self._agent.io, partial(consumer.begin, attempt, wait))
                 if consumer.closed:
                     consumer.background.post(consumer.abandon)
                     break
-                if may_run and not attempt.lease.is_lost():  # a busy event loop gets here late
+                if may_run and not attempt.lease.is_lost():  # A busy event loop may get here after the lease has run out.
                     consumer.is_tried = True
                     return self._job_type(self._agent, consumer, attempt)
         except (Exception, KeyboardInterrupt, SystemExit):
             wait.abort()
             consumer.background.post(consumer.abandon)
             raise
-        except BaseException:  # a cancellation
+        except BaseException:  # The task was cancelled, and the program may well ask again.
             wait.abort()
             consumer.background.post(partial(consumer.pause_after_cancellation, wait))
             raise
