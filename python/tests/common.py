@@ -18,7 +18,7 @@ logging.getLogger("edgeraft").addHandler(logging.NullHandler())
 class AgentTest(unittest.TestCase):
     def setUp(self):
         self.er = edgeraft.connect(timeout=120)
-        self.name = f"python{sys.version_info.minor}-{self._testMethodName[:50]}"  # several versions share the agent
+        self.name = f"python{sys.version_info.minor}-{self._testMethodName[:50]}"  # Several versions of Python share the agent.
 
     def fails(self, code, call, *args, **kwargs):
         with self.assertRaises(edgeraft.Error) as refused:
@@ -28,7 +28,7 @@ class AgentTest(unittest.TestCase):
 
     def fork(self):
         with warnings.catch_warnings():
-            warnings.simplefilter("ignore", DeprecationWarning)  # about threads
+            warnings.simplefilter("ignore", DeprecationWarning)  # Python warns of a fork beside threads.
             return os.fork()
 
 
@@ -66,5 +66,5 @@ class ObjectTest(AgentTest):
             self.assertLess(time.monotonic(), deadline, shown)
 
     def killed(self):
-        """Programs that end record nothing more, as at a power cut."""
+        """Returns a patch under which a program that ends records nothing more, as at a power cut."""
         return mock.patch.object(Replica, "record_at_end")

@@ -16,9 +16,9 @@ import edgeraft
 from edgeraft._http import run
 from edgeraft._session import Session
 
-PATIENCE = 120  # seconds; only a test that fails waits so long
-FOREVER = 900  # a TTL that outlasts PATIENCE
-SHORT = 2  # a TTL that a test waits for
+PATIENCE = 120  # Only a test that fails waits this many seconds.
+FOREVER = 900  # This TTL outlasts PATIENCE.
+SHORT = 2  # A test can wait for this TTL to pass.
 
 
 def aside(function, *args):
@@ -28,7 +28,7 @@ def aside(function, *args):
     def call():
         try:
             future.set_result(function(*args))
-        except Exception as error:  # noqa: BLE001 - the test gets it
+        except Exception as error:  # noqa: BLE001 - the test gets the exception
             future.set_exception(error)
 
     threading.Thread(target=call, daemon=True).start()
@@ -67,12 +67,12 @@ class OwnAgent:
 
 
 class BlankAgentTest(unittest.TestCase):
-    """The test starts the agent. `sessions` and `warnings` collect those of the module."""
+    """A test that starts its agent itself. `sessions` and `warnings` collect the module's sessions and warnings."""
 
     def setUp(self):
         stack = contextlib.ExitStack()
         self.addCleanup(stack.close)
-        folder = tempfile.mkdtemp()  # a TemporaryDirectory would go when a forked child ends
+        folder = tempfile.mkdtemp()  # A TemporaryDirectory would go when a forked child ends.
         stack.callback(shutil.rmtree, folder)
         self.agent = OwnAgent(folder)
         stack.callback(self.agent.kill)

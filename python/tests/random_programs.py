@@ -17,8 +17,8 @@ from pathlib import Path
 
 import edgeraft
 
-RUNS = 8  # of each program
-LATE_BYTES = 256 << 10  # above this size, only a program that ends in order has recorded all results
+RUNS = 8  # Each program runs this many times.
+LATE_BYTES = 256 << 10  # Above this size, only a program that ends in order has recorded all results.
 
 HEAD = '''
 import copy, dataclasses, enum, json, os, pickle, random, sys, time, uuid

@@ -90,13 +90,14 @@ class TestBlocks(unittest.TestCase):
 
     def test_it_makes_the_same_bytes(self):
         for seed in range(SEEDS):
-            rng = random.Random(seed)
-            is_typed = rng.random() < 0.7
-            state = {"a": container(rng, is_typed), "b": container(rng, is_typed), "n": 1}
-            blocks = Blocks(self.codec)
-            for step in range(60):
-                self.assertEqual(attempt(blocks.encode, state), attempt(self.codec.encode_state, state), (seed, step))
-                change(rng, state, is_typed)
+            with self.subTest(seed=seed):
+                rng = random.Random(seed)
+                is_typed = rng.random() < 0.7
+                state = {"a": container(rng, is_typed), "b": container(rng, is_typed), "n": 1}
+                blocks = Blocks(self.codec)
+                for step in range(60):
+                    self.assertEqual(attempt(blocks.encode, state), attempt(self.codec.encode_state, state), (seed, step))
+                    change(rng, state, is_typed)
 
     def test_a_value_that_moves_between_two_neighbours_is_noticed(self):
         state = {"a": [[0, 1], [2], *range(20)]}
@@ -115,6 +116,7 @@ class TestBlocks(unittest.TestCase):
                 del state["jobs"][f"job {4 * i // 3 * 3}"]
                 state["log"].append(2000 + i)
                 blocks.encode(state)
+        # Each of the 100 rounds changes the state in four places, so it needs only a few new blocks. The state has about 75.
         self.assertLess(made.call_count, 100 * 7)
 
 

@@ -1,5 +1,6 @@
-"""Beside the modules of releases 0.4 to 0.6, which EDGERAFT_TEST_MODULES names, and on the data that they have left.
-EDGERAFT_TEST_SIXTH names the agent of release 0.6.
+"""The present module beside the modules of releases 0.4 to 0.6, and on the data that they have left.
+
+EDGERAFT_TEST_MODULES names those modules, and EDGERAFT_TEST_SIXTH names the agent of release 0.6.
 """
 import os
 import re
@@ -92,6 +93,7 @@ class TestEarlierModules(BlankAgentTest):
             self.ask("POST", "/append", b'{"call":"book","args":[1]}')
         self.assertEqual([program.process.stdout.readline().strip() for program in programs], [str([1] * 150)] * len(programs))
         programs.append(Program(self, PRESENT, padding))
+        # Each module has booked 150 times, and the test has added 20 calls as curl does.
         self.assertEqual({program("len(till.sums)") for program in programs}, {150 * len(modules) + 20})
         self.assertEqual((self.ask("GET").get("differing"), self.ask("GET").get("stopped")), (None, None))
         self.assertNotIn("different outcomes", self.unsure())
@@ -102,7 +104,8 @@ class TestEarlierModules(BlankAgentTest):
     def test_all_work_side_by_side(self):
         self.boot()
         for padding in 0, LARGE, 3 * LARGE:
-            self.work_side_by_side([PRESENT, SIXTH, FIFTH, FOURTH], padding)
+            with self.subTest(padding=padding):
+                self.work_side_by_side([PRESENT, SIXTH, FIFTH, FOURTH], padding)
 
     def test_earlier_releases_refuse_batches(self):
         self.boot("EDGERAFT_TEST_SIXTH")
@@ -134,8 +137,9 @@ class TestEarlierModules(BlankAgentTest):
         fifth("till.book(5)")
         fifth.kill()
         for grown in "", "yes":
-            refusal = Program(self, PRESENT, LARGE, fee=1, GROWN=grown).start
-            self.assertRegex(refusal, r"^state_differs .*command 2, book,")
+            with self.subTest(grown=grown):
+                refusal = Program(self, PRESENT, LARGE, fee=1, GROWN=grown).start
+                self.assertRegex(refusal, r"^state_differs .*command 2, book,")
         self.assertEqual((Program(self, PRESENT, LARGE, GROWN="yes")("till.sums"), self.unsure()), ([5], ""))
 
     def test_a_person_accepts_another_outcome(self):
@@ -145,18 +149,20 @@ class TestEarlierModules(BlankAgentTest):
         fifth.kill()
         way_out = re.search(r"(EDGERAFT_REPLAY)=(\S+)", Program(self, PRESENT, LARGE, fee=1).start).groups()
         with mock.patch.dict(os.environ, [way_out]):
+            # The accepted replay books 5 less the new fee of 1.
             self.assertEqual(Program(self, PRESENT, LARGE, fee=1)("till.sums"), [4])
 
     def test_a_running_program_of_the_fifth_release_gives_its_state(self):
         self.boot()
         for padding in 0, LARGE:
-            fifth = Program(self, FIFTH, padding)
-            fifth("till.book(5)")
-            present = Program(self, PRESENT, padding, fee=1)
-            self.assertEqual((present("till.sums"), self.unsure()), ([5], ""))
-            fifth.kill()
-            present.kill()
-            self.ask("DELETE")
+            with self.subTest(padding=padding):
+                fifth = Program(self, FIFTH, padding)
+                fifth("till.book(5)")
+                present = Program(self, PRESENT, padding, fee=1)
+                self.assertEqual((present("till.sums"), self.unsure()), ([5], ""))
+                fifth.kill()
+                present.kill()
+                self.ask("DELETE")
 
     def test_commands_without_a_seal_are_a_finding(self):
         self.boot()
@@ -169,37 +175,40 @@ class TestEarlierModules(BlankAgentTest):
     def test_an_earlier_module_does_not_change_what_a_program_that_has_ended_has_returned(self):
         self.boot()
         for module, padding, end in (FOURTH, 0, Program.end), (FIFTH, 0, Program.end), (FIFTH, LARGE, Program.end), (FIFTH, 0, Program.kill):
-            present = Program(self, PRESENT, padding)
-            present("[till.book(5), till.book(6)]")
-            end(present)
-            earlier = Program(self, module, padding, fee=1)
-            if padding or end is Program.kill:
-                self.assertRegex(earlier.start, "^state_differs")
-            else:
-                self.assertEqual(earlier("till.sums"), [5, 6])
-            earlier.kill()
-            present = Program(self, PRESENT, padding, fee=2)
-            self.assertEqual(present("till.sums"), [5, 6])
-            present.kill()
-            self.ask("DELETE")
+            with self.subTest(module=module, padding=padding, end=end.__name__):
+                present = Program(self, PRESENT, padding)
+                present("[till.book(5), till.book(6)]")
+                end(present)
+                earlier = Program(self, module, padding, fee=1)
+                if padding or end is Program.kill:
+                    self.assertRegex(earlier.start, "^state_differs")
+                else:
+                    self.assertEqual(earlier("till.sums"), [5, 6])
+                earlier.kill()
+                present = Program(self, PRESENT, padding, fee=2)
+                self.assertEqual(present("till.sums"), [5, 6])
+                present.kill()
+                self.ask("DELETE")
 
     def test_a_checkpoint_over_the_call_of_a_killed_program_is_a_finding(self):
         self.boot()
         for module, padding in (FOURTH, 0), (FIFTH, 0), (FIFTH, LARGE), (FIFTH, 3 * LARGE), (SIXTH, 0), (SIXTH, LARGE), (PRESENT, 0), (PRESENT, LARGE):
-            present = Program(self, PRESENT, padding)
-            present("till.book(5)")
-            present.kill()
-            standby = Program(self, module, padding, fee=1)
-            number = self.ask("POST", "/append", REQUEST)["number"]
-            while self.ask("GET")["checkpoint"] < number:
-                standby("till.book(1)" if module == FOURTH else "till.sums")  # that one ignores the request
-            standby.kill()
-            changed = Program(self, PRESENT, padding, fee=1)
-            self.assertEqual((changed("till.sums[0]"), bool(self.unsure())), (5, False) if module in (SIXTH, PRESENT) else (4, True))
-            if module == FIFTH:
-                self.assertIn("no newer program has compared", self.unsure())
-            changed.kill()
-            self.ask("DELETE")
+            with self.subTest(module=module, padding=padding):
+                present = Program(self, PRESENT, padding)
+                present("till.book(5)")
+                present.kill()
+                standby = Program(self, module, padding, fee=1)
+                number = self.ask("POST", "/append", REQUEST)["number"]
+                while self.ask("GET")["checkpoint"] < number:
+                    standby("till.book(1)" if module == FOURTH else "till.sums")  # The module of release 0.4 ignores the request.
+                standby.kill()
+                changed = Program(self, PRESENT, padding, fee=1)
+                # An earlier module replays the call with its fee of 1, which must be a finding. A newer module keeps the outcome.
+                self.assertEqual((changed("till.sums[0]"), bool(self.unsure())), (5, False) if module in (SIXTH, PRESENT) else (4, True))
+                if module == FIFTH:
+                    self.assertIn("no newer program has compared", self.unsure())
+                changed.kill()
+                self.ask("DELETE")
 
     def test_a_checkpoint_that_a_running_program_has_compared_is_no_finding(self):
         self.boot()

@@ -61,8 +61,8 @@ class Bank:
     def doubled(self):
         return self._cache.setdefault(self.balance, 2 * self.balance)
 '''
-LARGE = 100_000  # a state that is not checked whole at each read
-HUGE = 300_000  # a state whose calls return before their outcome
+LARGE = 100_000  # A state of this size is not checked whole at each read.
+HUGE = 300_000  # Calls on a state of this size return before their outcome.
 NEW_PARAMETER = "def deposit(self, amount)", "def deposit(self, amount, note)"
 NO_TYPO = "amuont", "amount"
 HARMLESS = "return amount - FEE", "return -FEE + amount"
@@ -94,7 +94,7 @@ class EditTest(ObjectTest):
         return self.ask("POST", "/append", b'{"call":"deposit","args":[%d]}' % amount)["number"]
 
     def await_that(self, bank, condition):
-        """Waits until something holds of a program's keeper."""
+        """Waits until a condition holds of a program's LedgerView."""
         follower = bank._edgeraft.replica._follower
         self.assertTrue(run(follower.condition.until(lambda: condition(follower.view), 120)))
 
@@ -108,42 +108,48 @@ class EditTest(ObjectTest):
 class TestEdits(EditTest):
     def test_the_state_outlasts_a_power_cut_and_any_edit(self):
         for padding in 0, LARGE:
-            with self.killed(), self.start(padding=padding) as bank:
-                bank.deposit(5)
-                self.assertRaises(NameError, bank.pay, 30)
-            with self.killed(), self.start(NEW_PARAMETER, NO_TYPO, WITH_FEE, padding=padding) as bank:
-                self.assertEqual(bank.deposit(6, "a note"), 110)
-            with self.start(("def deposit", "def renamed"), padding=padding) as bank:
-                self.assertEqual((bank.balance, self.unsure(), self.stopped()), (110, "", []))
-            self.delete()
+            with self.subTest(padding=padding):
+                with self.killed(), self.start(padding=padding) as bank:
+                    bank.deposit(5)
+                    self.assertRaises(NameError, bank.pay, 30)
+                with self.killed(), self.start(NEW_PARAMETER, NO_TYPO, WITH_FEE, padding=padding) as bank:
+                    # 105 is stored, because the failed payment took nothing. The new code adds 6 less the fee of 1.
+                    self.assertEqual(bank.deposit(6, "a note"), 110)
+                with self.start(("def deposit", "def renamed"), padding=padding) as bank:
+                    self.assertEqual((bank.balance, self.unsure(), self.stopped()), (110, "", []))
+                self.delete()
 
     def test_the_state_outlasts_a_change_of_a_setting(self):
         for padding in 0, LARGE:
-            with self.killed(), self.start(SETTING, padding=padding) as bank:
-                for fee in "01":
-                    with mock.patch.dict(os.environ, FEE=fee):
-                        bank.deposit(5)
-            with mock.patch.dict(os.environ, FEE="3"), self.start(SETTING, NEW_ATTRIBUTE, padding=padding) as bank:
-                self.assertEqual((bank.balance, bank.deposit(5)), (109, 111))
-            self.delete()
+            with self.subTest(padding=padding):
+                with self.killed(), self.start(SETTING, padding=padding) as bank:
+                    for fee in "01":
+                        with mock.patch.dict(os.environ, FEE=fee):
+                            bank.deposit(5)
+                with mock.patch.dict(os.environ, FEE="3"), self.start(SETTING, NEW_ATTRIBUTE, padding=padding) as bank:
+                    # The deposits of 5 have had the fees 0 and 1, and the new deposit has the fee 3.
+                    self.assertEqual((bank.balance, bank.deposit(5)), (109, 111))
+                self.delete()
 
     def test_commands_may_use_chance(self):
         sources = "uuid.uuid4().hex", "time.time_ns()", "random.random()", "datetime.datetime.now()", "id(self)", "hash('a')", "os.getpid()"
         for padding in 0, LARGE, HUGE:
-            seen = queue.Queue()
-            with self.killed(), self.start(padding=padding) as bank, self.start(padding=padding, on_command=seen.put) as other:
-                results = [bank.add(how) for how in sources]
-                self.assertEqual((bank.jobs, other.jobs, [seen.get(timeout=120).result for _ in sources]), (results,) * 3)
-            with self.start(padding=padding) as bank:
-                self.assertEqual((bank.jobs, self.unsure()), (results, ""))
-            self.delete()
+            with self.subTest(padding=padding):
+                seen = queue.Queue()
+                with self.killed(), self.start(padding=padding) as bank, self.start(padding=padding, on_command=seen.put) as other:
+                    results = [bank.add(how) for how in sources]
+                    self.assertEqual((bank.jobs, other.jobs, [seen.get(timeout=120).result for _ in sources]), (results,) * 3)
+                with self.start(padding=padding) as bank:
+                    self.assertEqual((bank.jobs, self.unsure()), (results, ""))
+                self.delete()
 
     def test_what_a_read_has_shown_of_a_command_from_curl_stays(self):
         with self.killed(), self.start() as bank:
             for balance in 105, 110:
                 self.deposit_by_curl()
                 self.assertEqual(bank.balance, balance)
-        self.deposit_by_curl()  # no program sees its outcome
+        self.deposit_by_curl()  # No program sees the outcome of this deposit.
+        # The first two deposits stay at 110. Only the open third deposit pays the new fee.
         self.assertEqual((self.start(WITH_FEE).balance, self.unsure()), (114, ""))
 
     def test_what_a_hook_has_heard_of_a_command_from_curl_stays(self):
@@ -177,6 +183,7 @@ class TestEdits(EditTest):
         with self.start(*uses_it, padding=LARGE) as bank:
             bank.deposit(5)
         upgrade = "    def credit", "    @edgeraft.upgrade(2)\n    def convert(self): self.balance *= 2\n    def credit"
+        # The upgrade doubles the balance of 105.
         self.assertEqual(self.start(*uses_it, upgrade, padding=LARGE).balance, 210)
 
     def test_an_open_command_that_no_longer_fits(self):
@@ -207,22 +214,25 @@ class TestEdits(EditTest):
             return [bank.deposit(2) for _ in range(15)]
 
         for padding in 0, LARGE, HUGE:
-            with mock.patch("edgeraft._turns.DEAD_SECONDS", 1000), ThreadPoolExecutor() as pool, \
-                    self.start(padding=padding) as one, self.start(WITH_FEE, padding=padding) as other:
-                plain, with_fee = pool.map(deposit, [one, other])
-                balances = [100, *sorted(chain(plain, with_fee))]
-                self.assertEqual([after - before for before, after in zip(balances, balances[1:])], [2 if b in plain else 1 for b in balances[1:]])
-                self.assertEqual((one.balance, other.balance, self.unsure()), (145, 145, ""))
-            self.delete()
+            with self.subTest(padding=padding):
+                with mock.patch("edgeraft._turns.DEAD_SECONDS", 1000), ThreadPoolExecutor() as pool, \
+                        self.start(padding=padding) as one, self.start(WITH_FEE, padding=padding) as other:
+                    plain, with_fee = pool.map(deposit, [one, other])
+                    balances = [100, *sorted(chain(plain, with_fee))]
+                    self.assertEqual([after - before for before, after in zip(balances, balances[1:])], [2 if b in plain else 1 for b in balances[1:]])
+                    # Each program makes 15 deposits of 2, and the second pays a fee of 1 on each: 100 + 30 + 15.
+                    self.assertEqual((one.balance, other.balance, self.unsure()), (145, 145, ""))
+                self.delete()
 
     def test_running_programs_with_other_code_take_the_state_that_the_caller_saw(self):
         for padding in 0, LARGE, HUGE:
-            with self.start(padding=padding) as old, self.start(WITH_FEE, ("def chat", "def talk"), padding=padding) as new:
-                self.assertEqual((new.deposit(6), old.balance), (105, 105))
-                self.assertEqual((old.deposit(5), new.balance), (110, 110))
-                new.talk()
-                self.assertEqual(old.balance, 111)
-            self.delete()
+            with self.subTest(padding=padding):
+                with self.start(padding=padding) as old, self.start(WITH_FEE, ("def chat", "def talk"), padding=padding) as new:
+                    self.assertEqual((new.deposit(6), old.balance), (105, 105))
+                    self.assertEqual((old.deposit(5), new.balance), (110, 110))
+                    new.talk()
+                    self.assertEqual(old.balance, 111)
+                self.delete()
 
     def test_an_edit_costs_a_hook_no_command(self):
         seen = queue.Queue()
@@ -238,19 +248,21 @@ class TestEdits(EditTest):
 class TestMistakes(EditTest):
     def test_a_read_that_changes_the_state_is_an_error_and_undone(self):
         for padding in 0, LARGE:
-            bank = self.start(padding=padding)
-            for _ in range(2):
-                self.assertIn("withdraw", self.fails("state_changed", bank.withdraw, 30))
-            self.assertEqual((bank.doubled(), bank.deposit(1)), (200, 101))
-            self.delete()
+            with self.subTest(padding=padding):
+                bank = self.start(padding=padding)
+                for _ in range(2):
+                    self.assertIn("withdraw", self.fails("state_changed", bank.withdraw, 30))
+                self.assertEqual((bank.doubled(), bank.deposit(1)), (200, 101))
+                self.delete()
 
     def test_a_read_may_fill_a_private_attribute_once(self):
         for padding in 0, LARGE:
-            bank = self.start(("_cache", "_memo"), padding=padding)
-            self.assertEqual([bank.doubled(), bank.doubled(), bank.deposit(1), bank.doubled(), bank._memo], [200, 200, 101, 202, {101: 202}])
-            self.delete()
-            self.fails("state_changed", self.start(("self.balance", "self._balance"), padding=padding).withdraw, 30)
-            self.delete()
+            with self.subTest(padding=padding):
+                bank = self.start(("_cache", "_memo"), padding=padding)
+                self.assertEqual([bank.doubled(), bank.doubled(), bank.deposit(1), bank.doubled(), bank._memo], [200, 200, 101, 202, {101: 202}])
+                self.delete()
+                self.fails("state_changed", self.start(("self.balance", "self._balance"), padding=padding).withdraw, 30)
+                self.delete()
 
     def test_a_read_is_noticed_that_changes_a_large_state_only_later(self):
         late_memo = "return self._cache.setdefault", "return self.balance > 100 and self._cache.setdefault"
@@ -264,10 +276,11 @@ class TestMistakes(EditTest):
         for fill in "self.jobs[0].setdefault('_twice', 202)", "self.jobs[0]['pins'].setdefault(4, 0) + 202":
             edits = with_job, ("return self._cache.setdefault(self.balance, 2 * self.balance)", f"return self.balance > 100 and {fill}"), ("_cache", "other")
             for padding in 0, LARGE:
-                with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.start(*edits, padding=padding) as bank:
-                    self.assertEqual([bank.doubled(), bank.deposit(1), bank.doubled(), bank.doubled(), bank.deposit(1)], [False, 101, 202, 202, 102])
-                self.assertEqual(self.start(*edits, padding=padding).jobs, [{"name": "water", "pins": {17: 1}}])
-                self.delete()
+                with self.subTest(fill=fill, padding=padding):
+                    with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.start(*edits, padding=padding) as bank:
+                        self.assertEqual([bank.doubled(), bank.deposit(1), bank.doubled(), bank.doubled(), bank.deposit(1)], [False, 101, 202, 202, 102])
+                    self.assertEqual(self.start(*edits, padding=padding).jobs, [{"name": "water", "pins": {17: 1}}])
+                    self.delete()
 
     def test_a_read_that_adds_a_value_is_an_error_after_one_that_added_none(self):
         adds = "self.balance -= max(amount, 0)", "self.other.setdefault('ann', amount)"
@@ -277,37 +290,40 @@ class TestMistakes(EditTest):
 
     def test_a_change_of_the_original_is_undone(self):
         for padding in 0, LARGE, HUGE:
-            original = self.bank(padding=padding)
-            with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.replicate(original) as bank:
-                for balance in 101, 102, 103:
-                    original.balance = 0
-                    self.assertIn("balance", self.fails("state_changed", bank.deposit, 1))
-                    self.assertEqual(edgeraft.stale(bank).balance, balance)
-            self.delete()
+            with self.subTest(padding=padding):
+                original = self.bank(padding=padding)
+                with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.replicate(original) as bank:
+                    for balance in 101, 102, 103:
+                        original.balance = 0
+                        self.assertIn("balance", self.fails("state_changed", bank.deposit, 1))
+                        self.assertEqual(edgeraft.stale(bank).balance, balance)
+                self.delete()
 
     def test_no_read_shows_a_replaced_attribute_of_a_large_state(self):
         for padding in LARGE, HUGE:
-            original = self.bank(padding=padding)
-            with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.replicate(original) as bank:
-                self.assertEqual([bank.balance, bank.deposit(1)], [100, 101])
-                original.balance = 0
-                self.assertEqual(bank.balance, 101)
-            self.assertEqual(self.start(padding=padding).balance, 101)
-            self.delete()
+            with self.subTest(padding=padding):
+                original = self.bank(padding=padding)
+                with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.replicate(original) as bank:
+                    self.assertEqual([bank.balance, bank.deposit(1)], [100, 101])
+                    original.balance = 0
+                    self.assertEqual(bank.balance, 101)
+                self.assertEqual(self.start(padding=padding).balance, 101)
+                self.delete()
 
     def test_a_change_deep_in_a_large_state_ends_with_the_next_checkpoint(self):
         for padding in LARGE, HUGE:
-            original = self.bank(padding=padding)
-            with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.replicate(original) as bank:
-                bank.add("[1]")
-                self.assertEqual(bank.jobs, [[1]])
-                self.await_that(bank, lambda view: not view.ledger.open)
-                original.jobs[0][0] = 2
-                self.ask("POST", "/append", REQUEST)
-                self.await_checkpoint()
-                self.assertEqual(bank.jobs, [[1]])
-            self.assertEqual(self.start(padding=padding).jobs, [[1]])
-            self.delete()
+            with self.subTest(padding=padding):
+                original = self.bank(padding=padding)
+                with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.replicate(original) as bank:
+                    bank.add("[1]")
+                    self.assertEqual(bank.jobs, [[1]])
+                    self.await_that(bank, lambda view: not view.ledger.open)
+                    original.jobs[0][0] = 2
+                    self.ask("POST", "/append", REQUEST)
+                    self.await_checkpoint()
+                    self.assertEqual(bank.jobs, [[1]])
+                self.assertEqual(self.start(padding=padding).jobs, [[1]])
+                self.delete()
 
 
 if __name__ == "__main__":

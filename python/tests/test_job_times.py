@@ -15,10 +15,12 @@ class TestJobTimes(OwnAgentTest):
         self.assertEqual((job.ordered, job.within, job.running_for), (True, 600, None))
         self.assertAlmostEqual(job.due_in, 3600, delta=PATIENCE)
         [info] = self.er.queues()
+        # The tuple must keep its 7 fields, because programs unpack it.
         self.assertEqual((info.scheduled, info.waiting, info.workers, len(info)), (1, 0, 0, 7))
         self.assertIsNone(self.queue.worker().get(0))
         for mistake in {"within": 0}, {"after": -1}:
-            self.assertRaisesRegex(edgeraft.Error, "bad_request", self.queue.put, "x", **mistake)
+            with self.subTest(mistake=mistake):
+                self.assertRaisesRegex(edgeraft.Error, "bad_request", self.queue.put, "x", **mistake)
         self.check_durations()
 
     def check_durations(self):
@@ -38,9 +40,10 @@ class TestJobTimes(OwnAgentTest):
             ("timeout", lambda time: er.watch("key").get(time)),
             ("finish", lambda time: self.queue.worker().close(finish=time)),
         ]
-        for name, call in calls:
-            call(timedelta(seconds=FOREVER))
-            self.assertRaisesRegex(TypeError, f"^{name} is a number of seconds or a timedelta, not '5s'", call, "5s")
+        for place, (name, call) in enumerate(calls):
+            with self.subTest(place=place, parameter=name):
+                call(timedelta(seconds=FOREVER))
+                self.assertRaisesRegex(TypeError, f"^{name} is a number of seconds or a timedelta, not '5s'", call, "5s")
         self.assertAlmostEqual(er.read("key").expires_in, FOREVER, delta=PATIENCE)
         with self.queue.worker().get(timedelta(seconds=PATIENCE)) as job:
             self.assertEqual((job.within, job.lost.wait(timedelta())), (FOREVER, False))

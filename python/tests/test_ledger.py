@@ -27,12 +27,13 @@ def edited(rng, data):
 class TestText(unittest.TestCase):
     def test_a_change_leads_to_the_new_bytes_and_their_checksum(self):
         for seed in range(SEEDS):
-            rng = random.Random(seed)
-            text = Text.of(rng.randbytes(rng.choice([0, 5, 50_000])))
-            for _ in range(20):
-                new = edited(rng, text.data)
-                text = text.patched(diff(text.data, new))
-                self.assertEqual((text.data, text.sum), (new, "%x" % (int.from_bytes(b"\1" + new, "big") % PRIME)), seed)
+            with self.subTest(seed=seed):
+                rng = random.Random(seed)
+                text = Text.of(rng.randbytes(rng.choice([0, 5, 50_000])))
+                for _ in range(20):
+                    new = edited(rng, text.data)
+                    text = text.patched(diff(text.data, new))
+                    self.assertEqual((text.data, text.sum), (new, "%x" % (int.from_bytes(b"\1" + new, "big") % PRIME)), seed)
 
     def test_a_small_change_of_a_large_state_stays_small(self):
         rng = random.Random(1)
@@ -43,8 +44,10 @@ class TestText(unittest.TestCase):
             accounts[name] = rng.randrange(10 ** rng.randrange(9))
             accounts.pop(f"account-{rng.randrange(25_000)}", None)
             change = diff(text.data, json.dumps(accounts).encode())
+            # Each round changes at most two accounts of a state of more than 400 kB.
             self.assertLess(len(json.dumps(change)), 300)
             text = text.patched(change)
+        # The chunks must keep half of their size on average, however often the text is patched.
         self.assertLess(len(text._chunks), 2 * text.size / CHUNK_BYTES)
 
 
@@ -64,7 +67,7 @@ def empty():
 
 
 class RandomLog:
-    """Programs that lag, race, guess and die write it. Each state lists the steps that it has, so that it shows what has counted."""
+    """A log from programs that lag, race, guess and die. Each state lists its steps, so that it shows what has counted."""
 
     def __init__(self, seed):
         self.rng = random.Random(seed)
@@ -110,6 +113,7 @@ class RandomLog:
     def noise(self):
         data = bytearray(self.rng.choice(self.lines)[1] or b"?")
         if data.startswith((_entries.OUTCOMES, _entries.PART)):
+            # The first 22 bytes stay, so that the entry is still no step.
             data[self.rng.randrange(22, len(data))] = self.rng.choice(b'0123456789-[]",x')
         else:
             data = _entries.REQUEST
@@ -137,7 +141,8 @@ def fault_in(seed):
 class TestLedger(unittest.TestCase):
     def test_a_program_that_starts_from_any_checkpoint_reaches_the_same_bytes(self):
         for seed in range(SEEDS):
-            self.assertEqual(fault_in(seed), "", seed)
+            with self.subTest(seed=seed):
+                self.assertEqual(fault_in(seed), "", seed)
 
     def test_the_judge_finds_an_outcome_that_ignores_before(self):
         def applied(outcome, text):
@@ -187,12 +192,15 @@ class TestFormat(unittest.TestCase):
         values = None, True, -1, 1.0, "", "Ā", [], [[0, 1]], [[-1, 1]], [[0]], ["Ā"], [None], {}, 10 ** 30
         broken = [{**good, name: value} for name in good for value in values if not (name == "results" and value == ["Ā"])]
         entries = [json.dumps({"edgeraft": "outcome", "outcomes": [outcome]}, separators=(",", ":")).encode() for outcome in [*broken, 1, []]]
+        # The padding of 40 MiB puts the outcome beyond MAX_UNPACKED_BYTES.
         bomb = zlib.compress(b" " * (40 << 20) + FIRST)
         entries += [FIRST[:-1], FIRST[:22] + b"[" * 100_000, b"edgeraft-part 1", b"edgeraft-part 1 0123456789abcdef 1/1 ?", b"edgeraft-part 1 0123456789abcdef 1/1 " + bomb]
         for entry in entries:
-            self.assertEqual((self.state_after(entry), self.state_after(entry, FIRST)), (b"", b'{"n":0}'), entry[:200])
+            with self.subTest(entry=entry[:200]):
+                self.assertEqual((self.state_after(entry), self.state_after(entry, FIRST)), (b"", b'{"n":0}'), entry[:200])
 
     def test_a_number_that_an_interpreter_refuses_hides_no_outcome(self):
+        # Newer interpreters refuse to convert more than 4,300 digits.
         self.assertEqual(self.state_after(FIRST, CALL.replace(b"[5],", b"[%s]," % (b"1" * 5000))), b'{"n":5}')
 
 

@@ -34,25 +34,32 @@ class TestLocks(AgentTest):
 
         with mock.patch.object(Tenure, "_ask", ask), mock.patch("edgeraft._lock.clock", return_value=100):
             self.fails("removed", edgeraft.connect(timeout=1).lock("boiler", wait=2).__enter__)
+        # The agent gets the wait of 2 s plus 90 % of the timeout of 1 s. The program waits for all 3 s, from the time 100.
         self.assertEqual(asked, [("2000ms", "2900ms", 103)])
 
     def test_lost(self):
-        for answer in {"token": 7, "successor": "attic"}, edgeraft.Error("lock_lost", ""), edgeraft.Error("unreachable", ""):
-            asked, held = [], threading.Event()
+        answers = {
+            "names a successor": {"token": 7, "successor": "attic"},
+            "is refused": edgeraft.Error("lock_lost", ""),
+            "fails until the lease runs out": edgeraft.Error("unreachable", ""),
+        }
+        for name, answer in answers.items():
+            with self.subTest(renewal=name):
+                asked, held = [], threading.Event()
 
-            async def ask(tenure, agent, action, deadline, answer=answer, asked=asked, held=held, **query):
-                asked.append(action)
-                if not held.is_set():
-                    return {"token": 7, "ttl_ms": 1000}
-                if isinstance(answer, edgeraft.Error):
-                    raise answer
-                return answer
+                async def ask(tenure, agent, action, deadline, answer=answer, asked=asked, held=held, **query):
+                    asked.append(action)
+                    if not held.is_set():
+                        return {"token": 7, "ttl_ms": 1000}
+                    if isinstance(answer, edgeraft.Error):
+                        raise answer
+                    return answer
 
-            with mock.patch.object(Tenure, "_ask", ask), self.er.lock("boiler") as lock:
-                held.set()
-                self.assertTrue(lock.lost.wait(60))
-            self.assertEqual((lock.token, asked[0], lock.lost.is_set()), (7, "acquire", True))
-            self.assertIn("release", asked)
+                with mock.patch.object(Tenure, "_ask", ask), self.er.lock("boiler") as lock:
+                    held.set()
+                    self.assertTrue(lock.lost.wait(60))
+                self.assertEqual((lock.token, asked[0], lock.lost.is_set()), (7, "acquire", True))
+                self.assertIn("release", asked)
 
     def test_threads_take_turns_and_each_has_a_lock_of_its_own(self):
         pump = self.er.lock(self.name, ttl=60)
@@ -75,6 +82,7 @@ class TestLocks(AgentTest):
         for thread in threads:
             thread.join()
         tokens = [lock.token for lock in locks]
+        # Three threads take the lock three times each, and each token is above the one before.
         self.assertEqual((faults, len(tokens), tokens), ([], 9, sorted(set(tokens))))
         self.assertFalse(any(lock.lost.is_set() for lock in locks))
 
@@ -111,7 +119,7 @@ class TestLocks(AgentTest):
         async def block():
             async with edgeraft.connect_async(timeout=120).lock(self.name, ttl=5) as lock:
                 self.assertFalse(await lock.lost.wait(0))
-                with self.er.lock(self.name):  # it gets the lock after the TTL
+                with self.er.lock(self.name):  # This call blocks the loop, and gets the lock after the TTL.
                     return lock.lost.is_set(), await lock.lost.wait()
 
         self.assertEqual(asyncio.run(block()), (True, True))

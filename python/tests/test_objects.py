@@ -68,7 +68,7 @@ class TestObjects(ObjectTest):
         with self.assertRaises(KeyError):
             bank.close("bob")
         self.assertEqual(other.deposit("ann", amount=2), 7)
-        bank.accounts["ann"] = 99  # a copy
+        bank.accounts["ann"] = 99  # This changes only a copy.
         self.assertEqual(bank.balance("ann"), 7)
         told = [seen.get(timeout=60) for _ in range(3)]
         self.assertEqual([(c.name, c.result, type(c.error), c.replay) for c in told],
@@ -91,6 +91,7 @@ class TestObjects(ObjectTest):
     def test_a_new_version_keeps_the_past(self):
         old = self.replicate(Bank())
         old.deposit("ann", 5)
+        # The first deposit stays at 5. Only the second runs under version 2, and pays the fee of 1.
         self.assertEqual(self.replicate(BankWithFee()).deposit("ann", 5), 9)
         fresh = self.replicate(BankWithFee())
         self.assertEqual((fresh.accounts, fresh.fees), ({"ann": 9, "bonus": 1}, 1))
@@ -105,10 +106,12 @@ class TestObjects(ObjectTest):
         self.fails("too_large", bank.deposit, "x" * 100_000, 1)
         self.fails("state_not_json", bank.spoil)
         self.fails("state_not_json", bank.deposit, "ann", 1)
+        # The deposit of 1 has taken effect, although it raised an error about the state.
         self.assertEqual(self.replicate(Bank()).balance("ann"), 6)
         self.assertIsNone(bank.inflate(0))
         self.fails("too_large", bank.inflate, 5 << 20)
         self.fails("too_large", bank.deposit, "x" * 20_000, 1)
+        # The accounts are "ann", "note" and the last long name. The name of 100,000 bytes was refused before its commit.
         self.assertEqual(len(self.replicate(Bank()).accounts), 3)
 
     def test_a_checkpoint_without_room_is_repeated(self):
@@ -123,7 +126,7 @@ class TestObjects(ObjectTest):
             return answer
 
         with mock.patch.object(Agent, "call", refuse):
-            self.replicate(Bank())  # its first version makes a checkpoint due, and no command follows
+            self.replicate(Bank())  # The first version makes a checkpoint due, and no command follows.
             room.set()
             self.assertTrue(stored.wait(120))
 
@@ -153,8 +156,13 @@ class TestObjects(ObjectTest):
         self.assertRaises(RuntimeError, notes.unmarked)
         self.assertRaises(RuntimeError, lambda: original.add("local"))
         self.assertEqual([note for note in notes], [[1]])
-        for bases, members in ((Notes, dict), {}), ((Notes,), {"shared": []}), ((Notes,), {"__slots__": ("x",)}):
-            self.assertRaises(TypeError, self.replicate, type("Unstored", bases, members)())
+        for name, bases, members in [
+            ("inherits from dict", (Notes, dict), {}),
+            ("has a mutable class attribute", (Notes,), {"shared": []}),
+            ("has slots", (Notes,), {"__slots__": ("x",)}),
+        ]:
+            with self.subTest(name):
+                self.assertRaises(TypeError, self.replicate, type("Unstored", bases, members)())
 
     def test_a_base_class_can_be_called_by_name(self):
         class Branch(Bank):
@@ -184,7 +192,7 @@ class TestObjects(ObjectTest):
     def test_a_hook_hears_of_a_gap(self):
         heard = []
         self.replicate(Bank()).__exit__()
-        with self.replicate(Bank(), on_gap=heard.append) as bank:  # the first checkpoint replaces no command
+        with self.replicate(Bank(), on_gap=heard.append) as bank:  # The first checkpoint replaces no command.
             bank.deposit("ann", 5)
         self.await_checkpoint()
         self.replicate(Bank(), on_command=heard.append, on_gap=heard.append)
@@ -239,7 +247,7 @@ class TestObjects(ObjectTest):
             event = asyncio.Event()
             waiting = asyncio.ensure_future(Asyncio().until(event, 60))
             for _ in range(3):
-                await asyncio.sleep(0)  # lets it reach the event
+                await asyncio.sleep(0)  # This lets the task reach the event.
             event.set()
             await asyncio.sleep(0)
             waiting.cancel()
@@ -251,6 +259,7 @@ class TestObjects(ObjectTest):
         with closing(self.er.commands()) as commands:
             self.er.propose(self.name)
             found = next(c for c in commands if c.value == self.name)
+        # A further digit makes the position name another cluster.
         self.fails("unknown_position", next, self.er.commands(found.position + "0"))
         self.fails("unknown_position", next, self.er.commands(found.index + 10**9))
         with closing(self.er.commands(found.position, progress=True)) as commands:
@@ -258,8 +267,9 @@ class TestObjects(ObjectTest):
 
     def test_values(self):
         for value in {"on": True}, None, [1]:
-            self.er[self.name] = value
-            self.assertEqual(json.loads(self.er.get(self.name, stale=True)), value)
+            with self.subTest(value=value):
+                self.er[self.name] = value
+                self.assertEqual(json.loads(self.er.get(self.name, stale=True)), value)
         self.er[self.name] = bytearray(b"\1")
         self.assertEqual(self.er.read(self.name).data, b"\1")
 
@@ -281,6 +291,7 @@ class TestObjects(ObjectTest):
         sums = {sum(int(item.value) for item in self.er.list(self.name + "/", stale=i % 2 == 1)) for i in range(6)}
         done.set()
         mover.join()
+        # Each move keeps the sum of the 1,100 values of 100.
         self.assertEqual(sums, {110_000})
 
 

@@ -62,6 +62,7 @@ class TestOutages(OwnAgentTest):
 
         position = after(self.er.propose("seen") - 1).position
         index = self.er.propose("missed")
+        # These 4.5 MB overflow the agent's log of 1 MiB, so it takes a Raft snapshot.
         for _ in range(75):
             self.er["other"] = "x" * 60_000
         self.assertEqual(after(position).value, "missed")
@@ -73,7 +74,7 @@ class TestOutages(OwnAgentTest):
 
 class TestEarlyPrograms(BlankAgentTest):
     def begin(self, code):
-        """Starts a worker and a presence that have to wait. The result checks that both work in the end."""
+        """Starts a worker and a presence that have to wait. Returns a function that checks that both work in the end."""
         presence = self.er.present(self.name, 1)
         entered = aside(presence.__enter__)
         taken = aside(next, iter(self.queue))

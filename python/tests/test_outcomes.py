@@ -94,16 +94,17 @@ class TestOutcomes(OutcomeTest):
 
     def test_a_running_program_runs_each_command_and_its_reader_sees_that(self):
         for is_stale in False, True:
-            with self.replicate(Notes()) as one, self.replicate(Notes()) as other, ThreadPoolExecutor() as pool, \
-                    mock.patch("edgeraft._replica.AHEAD_SECONDS", 120):
-                for count, notes in enumerate([other, one], 1):
-                    changed = notes.changed
-                    changed.clear()
-                    reader = edgeraft.stale(notes) if is_stale else notes
-                    seen = pool.submit(lambda changed=changed, reader=reader: changed.wait(120) and reader.count())
-                    one.add("a")
-                    self.assertEqual(seen.result(), count)
-            self.delete()
+            with self.subTest(is_stale=is_stale):
+                with self.replicate(Notes()) as one, self.replicate(Notes()) as other, ThreadPoolExecutor() as pool, \
+                        mock.patch("edgeraft._replica.AHEAD_SECONDS", 120):
+                    for count, notes in enumerate([other, one], 1):
+                        changed = notes.changed
+                        changed.clear()
+                        reader = edgeraft.stale(notes) if is_stale else notes
+                        seen = pool.submit(lambda changed=changed, reader=reader: changed.wait(120) and reader.count())
+                        one.add("a")
+                        self.assertEqual(seen.result(), count)
+                self.delete()
 
     def test_a_hook_reads_the_state_after_its_command(self):
         counts = queue.Queue()
@@ -140,10 +141,12 @@ class TestOutcomes(OutcomeTest):
 
     def test_a_child_that_leaves_a_command_ends(self):
         notes = self.replicate(Notes())
+        # The system keeps only the lowest byte of an exit status, so 2**40 + 7 gives 7.
         for end, status in ("None", 0), ("sys.exit(2**40 + 7)", 7), ("1 / 0", 1):
-            with mock.patch.dict(globals(), fork=self.fork), mock.patch("traceback.print_exception"):
-                found = notes.answer(f"self.notes.append('parent') or os.waitpid(child, 0)[1] if (child := fork()) else self.notes.append('child') or {end}")
-            self.assertEqual(os.waitstatus_to_exitcode(found), status)
+            with self.subTest(child_ends_with=end):
+                with mock.patch.dict(globals(), fork=self.fork), mock.patch("traceback.print_exception"):
+                    found = notes.answer(f"self.notes.append('parent') or os.waitpid(child, 0)[1] if (child := fork()) else self.notes.append('child') or {end}")
+                self.assertEqual(os.waitstatus_to_exitcode(found), status)
         self.assertEqual(notes.notes, ["parent"] * 3)
 
     def test_ctrl_c_at_any_function_leaves_the_object_usable(self):
@@ -156,10 +159,11 @@ class TestOutcomes(OutcomeTest):
             if left == 0:
                 raise KeyboardInterrupt
 
+        # Each pass interrupts a call at a later function, counted from the call's start.
         for calls in range(1, 300):
             left = calls
             with warnings.catch_warnings(), mock.patch.object(sys, "unraisablehook"), contextlib.suppress(KeyboardInterrupt):
-                warnings.simplefilter("ignore")  # about what was left half done
+                warnings.simplefilter("ignore")  # Python warns of what was left half done.
                 try:
                     sys.settrace(interrupt)
                     notes.add("interrupted")
@@ -183,6 +187,7 @@ class TestOutcomes(OutcomeTest):
         notes = self.replicate(Notes())
         self.replicate(Notes(), on_command=heard.put)
         self.assertEqual((notes.answer("range(3)"), heard.get(timeout=120).result), (range(3), range(3)))
+        # A drawn note has 2,000 characters, which is more than the 1 KiB of a recorded result.
         self.assertEqual((notes.draw(1000), heard.get(timeout=120).error.code), (notes.notes[0], "result_lost"))
         self.assertEqual((len(notes.answer("os.urandom(2000)")), heard.get(timeout=120).error.code), (2000, "result_lost"))
 
@@ -227,6 +232,7 @@ class TestOutcomes(OutcomeTest):
     def test_a_checkpoint_takes_the_place_of_an_outcome_without_room(self):
         self.replicate(Notes()).__exit__()
         calls = 0
+        # Ever smaller commands fill the log, until not even an outcome has room.
         for size in 60_000, 4000, 200, 0:
             try:
                 while True:
@@ -257,15 +263,16 @@ class TestOutcomes(OutcomeTest):
 @mock.patch("edgeraft._ledger_view.PROOF_SECONDS", 0)
 class TestLargeStates(OutcomeTest):
     def run_program(self, code):
-        """Returns what it prints."""
+        """Runs code in another process, and returns its output."""
         head = f"import asyncio, edgeraft, os; from test_outcomes import Notes; edgeraft._ledger_view.LATE_SECONDS = 1000; NAME = {self.name!r}; notes = Notes({HUGE})\n"
-        python = os.environ.get("EDGERAFT_TEST_PYTHON", sys.executable).split()  # another Python may need its own loader
+        python = os.environ.get("EDGERAFT_TEST_PYTHON", sys.executable).split()  # Another Python may need its own loader.
         return subprocess.run([*python, "-c", head + code], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
 
     def test_one_outcome_follows_for_all_calls(self):
         with self.replicate(Notes(HUGE)) as notes:
             before = self.number()
             drawn = [notes.draw(4) for _ in range(10)]
+            # The log has only the ten calls, because their outcome is still to come.
             self.assertEqual((notes.notes, self.number() - before), (drawn, 10))
         self.assertEqual((self.replicate(Notes(HUGE)).notes, self.unsure()), (drawn, ""))
 
@@ -305,6 +312,7 @@ class TestLargeStates(OutcomeTest):
             notes.add([1])
             original.notes[1][0] = 3
             self.fails("state_changed", notes.add, [1])
+        # All 8 calls have taken effect. The first stray change was stored with a finding, and the second was undone.
         self.assertEqual(self.replicate(Notes(HUGE)).notes, [[2]] + [[1]] * 7)
 
     @mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9)
@@ -395,7 +403,7 @@ asyncio.run(main())""")
 
 
 class TestForeignCheckpoints(OutcomeTest):
-    """The test stores them as a program with an earlier module does."""
+    """The tests store checkpoints as a program with an earlier module does."""
 
     def store(self, number, *notes):
         query = {"lineage": self.ask("GET")["lineage"], "number": number}
@@ -403,17 +411,18 @@ class TestForeignCheckpoints(OutcomeTest):
 
     def test_a_returned_result_stands_and_the_dispute_is_a_finding(self):
         for later_calls in 0, 2:
-            with self.killed(), self.replicate(Notes()) as notes:
-                drawn = [notes.draw(4)]
-                number = self.number()
-                drawn += [notes.draw(4) for _ in range(later_calls)]
-                self.store(number, "other")
-                self.assertEqual(notes.notes, drawn)
-                self.await_that(notes, lambda view, number=number: view.compared > number)
-            with self.replicate(Notes()) as notes:
-                self.assertEqual(notes.notes, drawn)
-            self.assertIn("different outcomes", self.unsure())
-            self.delete()
+            with self.subTest(later_calls=later_calls):
+                with self.killed(), self.replicate(Notes()) as notes:
+                    drawn = [notes.draw(4)]
+                    number = self.number()
+                    drawn += [notes.draw(4) for _ in range(later_calls)]
+                    self.store(number, "other")
+                    self.assertEqual(notes.notes, drawn)
+                    self.await_that(notes, lambda view, number=number: view.compared > number)
+                with self.replicate(Notes()) as notes:
+                    self.assertEqual(notes.notes, drawn)
+                self.assertIn("different outcomes", self.unsure())
+                self.delete()
 
     def test_the_code_of_an_earlier_caller_decides_and_the_dispute_is_a_finding(self):
         notes = self.replicate(Notes())
@@ -431,7 +440,7 @@ class TestForeignCheckpoints(OutcomeTest):
             self.store(self.by_curl("add", "b", id="earlier"), "a", "b")
             self.assertEqual([heard.get(timeout=120).result for _ in "ab"], [1, 2])
         checkpoints = notes._edgeraft.replica._follower.checkpoints
-        self.await_that(notes, lambda view: checkpoints.are_sent())  # or the next program finds no record of the comparison
+        self.await_that(notes, lambda view: checkpoints.are_sent())  # The next program must find the record of the comparison.
         self.assertEqual((notes.add("c"), self.replicate(Notes()).notes, self.unsure()), (3, ["a", "b", "c"], ""))
 
 

@@ -37,7 +37,7 @@ class TestPresence(OwnAgentTest):
         with self.er.present("here", "starting", ttl=SHORT):
             self.assertEqual(self.er["here"], "starting")
             change = self.watch("here")
-            self.er.transaction(edgeraft.Put("here", "ready"), edgeraft.Delete("here"))  # no look can see the value
+            self.er.transaction(edgeraft.Put("here", "ready"), edgeraft.Delete("here"))  # No read can see this value.
             self.assertEqual([change(), change(), change(), self.er["here"]], ["put", "delete", "put", "ready"])
             self.revoke(self.session())
             self.er["here"] = "busy"
@@ -81,25 +81,26 @@ class TestPresence(OwnAgentTest):
             self.er.transaction(edgeraft.Delete("here"), edgeraft.Put("here", "anew"))
             change = self.watch("here")
         first = change()
-        if first == "put":  # the first look came after the start of the watch, and has bound the key again
+        if first == "put":  # The first check came after the start of the watch, and has bound the key again.
             first = change()
-        self.assertIn(first, ("delete", "expire"))  # the second if the first look came late
+        self.assertIn(first, ("delete", "expire"))  # The key expires if the first check came late.
 
     def test_fenced_writes(self):
         er = self.er
-        writes = [
-            lambda: er.put("a", 1, lock=lock),
-            lambda: er.delete("a", lock=lock),
-            lambda: er.modify("a", lambda old: 2, lock=lock),
-            lambda: er.put("b", 1, lock=lock, ephemeral=True),
-            lambda: er.transaction(edgeraft.Put("c", 1), lock=lock, ephemeral=True),
-        ]
+        writes = {
+            "put": lambda: er.put("a", 1, lock=lock),
+            "delete": lambda: er.delete("a", lock=lock),
+            "modify": lambda: er.modify("a", lambda old: 2, lock=lock),
+            "ephemeral put": lambda: er.put("b", 1, lock=lock, ephemeral=True),
+            "ephemeral transaction": lambda: er.transaction(edgeraft.Put("c", 1), lock=lock, ephemeral=True),
+        }
         with er.lock("pump", ttl=FOREVER) as lock:
-            for write in writes:
+            for write in writes.values():
                 write()
             self.assertEqual(list(er), ["a", "b", "c"])
-        for write in writes:
-            self.assertRaisesRegex(edgeraft.Error, "lock_lost", write)
+        for name, write in writes.items():
+            with self.subTest(name):
+                self.assertRaisesRegex(edgeraft.Error, "lock_lost", write)
         self.assertEqual(list(er), ["a"])
         self.assertRaises(ValueError, er.put, "a", 1, ephemeral=True)
         self.assertRaises(ValueError, er.put, "a", 1, lock=er.lock("pump"))

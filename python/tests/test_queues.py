@@ -14,7 +14,7 @@ from own_agent import FOREVER, PATIENCE, SHORT, OwnAgentTest, aside
 
 def fork():
     with warnings.catch_warnings():
-        warnings.simplefilter("ignore", DeprecationWarning)  # about threads
+        warnings.simplefilter("ignore", DeprecationWarning)  # Python warns of a fork beside threads.
         return os.fork()
 
 
@@ -100,6 +100,7 @@ class TestQueues(OwnAgentTest):
             raise ValueError("dry \udcff" + "🌱" * 5000)
         [failed] = self.queue.jobs("failed")
         self.assertIn("ValueError: dry", failed.error)
+        # The counts are those of the waiting, running, paused and failed jobs.
         self.assertEqual(self.er.queues()[0][:5], (self.name, 0, 0, 0, 1))
         self.assertEqual((self.queue.retry(), self.states()), (1, ["waiting"]))
         self.assertRaises(TypeError, self.queue.drop)
@@ -113,12 +114,13 @@ class TestQueues(OwnAgentTest):
 
     def test_mistakes_are_not_retried(self):
         for queue in self.er.queue("no such name"), self.er.queue("x", ttl=0.001):
-            self.assertRaisesRegex(edgeraft.Error, "bad_request", queue.worker().get, PATIENCE)
+            with self.subTest(queue=queue.name):
+                self.assertRaisesRegex(edgeraft.Error, "bad_request", queue.worker().get, PATIENCE)
 
     def test_interruptions_are_no_failures(self):
         self.queue.put("x", attempts=1)
         for interruption in KeyboardInterrupt, SystemExit:
-            with self.assertRaises(interruption), self.take():
+            with self.subTest(interruption=interruption), self.assertRaises(interruption), self.take():
                 raise interruption
         with self.take():
             pass
@@ -228,6 +230,7 @@ class TestQueues(OwnAgentTest):
                     end_program()
             os.waitpid(child, 0)
             with self.take() as returned:
+                # The child has had the first attempt at its job.
                 self.assertEqual((returned.value, returned.attempts), ("child's", 2))
             self.assertEqual((self.states(), job.lost.is_set(), self.er["parent"]), (["running"], False, "1"))
 
@@ -263,10 +266,11 @@ class TestQueues(OwnAgentTest):
         self.queue.put("x")
         with self.queue.worker() as worker:
             for ending in asyncio.CancelledError, TimeoutError:
-                job = worker.get(PATIENCE)
-                with self.assertRaises(ending), job:
-                    raise ending
-                self.assertTrue(job.lost.is_set())
+                with self.subTest(ending=ending):
+                    job = worker.get(PATIENCE)
+                    with self.assertRaises(ending), job:
+                        raise ending
+                    self.assertTrue(job.lost.is_set())
             with worker.get(PATIENCE) as job:
                 pass
             self.assertFalse(job.lost.is_set())
@@ -274,18 +278,19 @@ class TestQueues(OwnAgentTest):
     def test_cancelled_waits_write_nothing_and_cost_no_attempt(self):
         async def main():
             async with self.aer.queue(self.name, ttl=FOREVER).worker() as worker:
-                while not self.er.queues(idle=True):  # the first wait enlists the worker
+                while not self.er.queues(idle=True):  # The first wait enlists the worker.
                     await worker.get(0.01)
                 before = self.er.put("mark", 1)
                 for _ in range(5):
                     with self.assertRaises(asyncio.TimeoutError):
                         await asyncio.wait_for(worker.__anext__(), 0.01)
+                # The index has grown only by this put, so the cancelled waits have written nothing.
                 self.assertEqual(self.er.put("mark", 2), before + 1)
 
                 self.queue.put("x")
                 waiting = asyncio.ensure_future(worker.__anext__())
                 await asyncio.sleep(0)
-                while self.states() != ["running"]:  # blocks the loop, so the task cannot get the job
+                while self.states() != ["running"]:  # This blocks the loop, so the task cannot get the job.
                     pass
                 waiting.cancel()
                 await asyncio.wait([waiting])

@@ -27,7 +27,7 @@ class Shop:
         self._orders = {"ann": 1}
         self.padding = "x" * padding
 
-    @functools.lru_cache(None)  # noqa: B019 - programs do that
+    @functools.lru_cache(None)  # noqa: B019 - programs cache their methods
     def _item(self, name):
         return self.items[name]
 
@@ -90,47 +90,56 @@ class TestCaches(ObjectTest):
     def shops(self):
         for padding in 0, LARGE:
             with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.replicate(Shop(padding)) as shop:
-                yield shop
+                yield padding, shop
                 items = shop.items
             self.assertEqual(self.replicate(Shop(padding)).items, items)
             self.delete()
 
     def test_a_cache_hits_until_the_next_command(self):
-        for shop in self.shops():
-            computed.clear()
-            self.assertEqual([shop.price("tea"), shop.price("tea"), shop.sell("tea"), shop.price("tea"), shop.price("tea")], [0, 0, None, 2, 2])
-            self.assertEqual((len(computed), self.unsure()), (2, ""))
+        for padding, shop in self.shops():
+            with self.subTest(padding=padding):
+                computed.clear()
+                self.assertEqual([shop.price("tea"), shop.price("tea"), shop.sell("tea"), shop.price("tea"), shop.price("tea")], [0, 0, None, 2, 2])
+                # The price is computed once before the sale and once after it.
+                self.assertEqual((len(computed), self.unsure()), (2, ""))
 
     def test_undoing_a_read_keeps_the_values_that_the_program_refers_to(self):
-        for shop in self.shops():
-            shop.sell("tea")
-            self.assertEqual((shop.noted("tea"), shop.find("tea")), ("fine", 0))
-            shop.sell("tea")
-            self.assertEqual(shop.items, {"tea": {"n": 2}})
+        for padding, shop in self.shops():
+            with self.subTest(padding=padding):
+                shop.sell("tea")
+                self.assertEqual((shop.noted("tea"), shop.find("tea")), ("fine", 0))
+                shop.sell("tea")
+                self.assertEqual(shop.items, {"tea": {"n": 2}})
 
     def test_a_lazy_index_may_miss_and_count(self):
-        for shop in self.shops():
-            self.assertEqual([shop.find("milk"), shop.find("tea"), shop.sell("tea"), shop.find("milk")], [None, 0, None, None])
+        for padding, shop in self.shops():
+            with self.subTest(padding=padding):
+                self.assertEqual([shop.find("milk"), shop.find("tea"), shop.sell("tea"), shop.find("milk")], [None, 0, None, None])
 
     def test_a_flag_is_undone_with_the_memo_that_it_stands_for(self):
-        for shop in self.shops():
-            self.assertEqual([shop.weight("tea"), shop.weight("tea")], [3, 3])
+        for padding, shop in self.shops():
+            with self.subTest(padding=padding):
+                self.assertEqual([shop.weight("tea"), shop.weight("tea")], [3, 3])
 
     def test_a_setter_of_a_cache_gets_a_warning(self):
-        for shop in self.shops():
-            with self.assertLogs("edgeraft", "WARNING") as logs:
-                shop.set_price("tea", 1)
-            self.assertIn("set_price has changed _cache", logs.output[0])
+        for padding, shop in self.shops():
+            with self.subTest(padding=padding):
+                with self.assertLogs("edgeraft", "WARNING") as logs:
+                    shop.set_price("tea", 1)
+                self.assertIn("set_price has changed _cache", logs.output[0])
 
     def test_a_read_may_return_the_time(self):
-        for shop in self.shops():
-            self.assertLess(shop.stamped(), shop.stamped())
+        for padding, shop in self.shops():
+            with self.subTest(padding=padding):
+                self.assertLess(shop.stamped(), shop.stamped())
 
     def test_a_forgotten_decorator_is_an_error_beside_a_cache(self):
-        for shop in self.shops():
-            for method, *args in ("restock",), ("set_mode", "off"), ("cancel", "ann"), ("hide", "oak"):
-                self.assertIn(method, self.fails("state_changed", getattr(shop, method), *args))
-            self.assertEqual((shop._stock, shop._mode, shop._orders, shop.geocaches), (5, "on", {"ann": 1}, {}))
+        for padding, shop in self.shops():
+            with self.subTest(padding=padding):
+                for method, *args in ("restock",), ("set_mode", "off"), ("cancel", "ann"), ("hide", "oak"):
+                    with self.subTest(method=method):
+                        self.assertIn(method, self.fails("state_changed", getattr(shop, method), *args))
+                self.assertEqual((shop._stock, shop._mode, shop._orders, shop.geocaches), (5, "on", {"ann": 1}, {}))
 
 
 class Club:
@@ -184,16 +193,18 @@ class TestWritesThatLookLikeCaches(ObjectTest):
     def test_it_is_a_finding_that_outlasts_the_next_start(self):
         for padding in 0, LARGE:
             for method, attribute in ("id_of", "_ids"), ("enter", "points"), ("rate", "rate_cache"), ("evict", "cache"):
-                with self.replicate(Club(padding)) as club:
-                    getattr(club, method)("bob")
-                self.replicate(Club(padding)).__exit__()
-                self.assertIn(f"{method} has changed {attribute} like a cache", self.unsure())
-                self.delete()
+                with self.subTest(method=method, padding=padding):
+                    with self.replicate(Club(padding)) as club:
+                        getattr(club, method)("bob")
+                    self.replicate(Club(padding)).__exit__()
+                    self.assertIn(f"{method} has changed {attribute} like a cache", self.unsure())
+                    self.delete()
 
     def test_a_key_that_is_set_to_its_default_is_an_error(self):
         for padding in 0, LARGE:
-            self.assertIn("points", self.fails("state_changed", self.replicate(Club(padding)).join, "ann"))
-            self.delete()
+            with self.subTest(padding=padding):
+                self.assertIn("points", self.fails("state_changed", self.replicate(Club(padding)).join, "ann"))
+                self.delete()
 
     def test_a_look_and_a_cache_that_commands_share_are_neither(self):
         club = self.replicate(Club(0))
@@ -206,7 +217,8 @@ class TestFootprints(EditTest):
 
     def test_what_a_command_fills_is_no_cache(self):
         for fill in "self._cache[amount] = net(amount)", "dict.__setitem__(self._cache, amount, net(amount))":
-            self.assertFalse(Machine(self.bank(("self.balance += self.credit(amount)", fill), ("self", "this")), ()).is_cache("_cache"), fill)
+            with self.subTest(fill=fill):
+                self.assertFalse(Machine(self.bank(("self.balance += self.credit(amount)", fill), ("self", "this")), ()).is_cache("_cache"), fill)
         self.assertTrue(Machine(self.bank(), ()).is_cache("_cache"))
 
     def test_a_long_chain_of_conditions(self):
@@ -224,4 +236,5 @@ class TestFootprints(EditTest):
             "self.padding.split().pop()": set(),
             "found = {}; found[1] = self.balance": set(),
         }.items():
-            self.assertEqual(self.footprint("credit", body).writes, writes, body)
+            with self.subTest(body=body):
+                self.assertEqual(self.footprint("credit", body).writes, writes, body)

@@ -9,7 +9,7 @@ import random
 import unittest
 from unittest import mock
 
-import common  # noqa: F401 - it silences the log
+import common  # noqa: F401 - the import silences the log
 import edgeraft
 from edgeraft import _ledger_view, _stray_changes, _turns
 from edgeraft._checkpoints import Checkpoint, Checkpoints, store
@@ -27,7 +27,7 @@ STRAY = -1
 
 
 class Journal:
-    draw = None  # of the world
+    draw = None  # The world sets this function, which draws a number.
 
     def __init__(self):
         self.lines = []
@@ -47,7 +47,7 @@ class Journal:
 
 
 class Program:
-    """Does with a keeper what the follower, the settler and the callers do."""
+    """Does with a LedgerView what the follower, the settler and the callers do."""
 
     def __init__(self, world):
         self.world = world
@@ -55,8 +55,8 @@ class Program:
         self.machine = Machine(self.target, ())
         self.has_hook = world.rng.random() < 0.4
         self.view = LedgerView(self.machine, 0, has_hook=self.has_hook)
-        self.calls = {}  # by sender: the entry until it is committed
-        self.entries = []  # of a proposal
+        self.calls = {}  # Each sender has its entry here, and None after the commit.
+        self.entries = []  # These entries of a proposal are still to be sent.
         self.sent = 0
         self.remote = Remote(world, "journal", 1)
         self.checkpoints = Checkpoints(self.remote, None)
@@ -150,7 +150,7 @@ class Program:
             return []
 
     def stray(self):
-        """Changes the object as no outline shows."""
+        """Changes the object in a way that no outline shows."""
         if self.world.has_strays and self.target.lines:
             self.target.lines[0][1] = STRAY
 
@@ -174,17 +174,17 @@ class World:
     def __init__(self, seed, *, has_strangers=False, has_strays=False):
         self.rng = rng = random.Random(seed)
         self.has_strays = has_strays
-        self.has_strangers = has_strangers  # which store the state that their own runs have made, as earlier modules do
+        self.has_strangers = has_strangers  # Strangers store what their own runs have made, as earlier modules do.
         self.is_random = rng.random() < 0.6
         Journal.draw = lambda: rng.randrange(1000) if self.is_random else 0
         self.now = 100.0
         self.log = [({"number": 1, "version": 1, "due": True}, b"")]
         self.checkpoint = (0, b"")
-        self.checked = set()  # the checkpoints for which programs have vouched, by number and checksum
-        self.horizon = 0  # the length of the log when that was stored
+        self.checked = set()  # Programs have marked these checkpoints as checked, by number and hash.
+        self.horizon = 0  # The log had this length when the checkpoint was stored.
         self.names = 0
         self.seen = []
-        self.lost = 0  # results
+        self.lost = 0  # This many results were lost.
         self.findings = []
         self.is_calm = False
         self.programs = [Program(self) for _ in range(rng.choice([1, 2, 4]))]
@@ -198,7 +198,7 @@ class World:
         return len(self.log)
 
     async def call(self, method, path, query, body):
-        """Is the agent for the routes of checkpoints."""
+        """Stands in for the agent at the routes of checkpoints."""
         if path.endswith("/checkpoint"):
             self.store(query["number"], body)
             return
@@ -236,7 +236,7 @@ class World:
 
     def run(self):
         rng = self.rng
-        pace = rng.choice([0.001, 0.01, 0.2])  # the slowest programs are taken for dead
+        pace = rng.choice([0.001, 0.01, 0.2])  # The slowest programs are taken for dead.
         deaths = rng.choice([0, 0.01])
         for _ in range(600):
             self.step(pace)
@@ -277,7 +277,7 @@ class World:
 
 
 def short_of_time(seed):
-    """Programs have no time to look at the whole state, or have it only now and then."""
+    """Returns a patch under which programs have time to check the whole state never, or only now and then."""
     rng = random.Random(seed)
     share = rng.choice([0, 0, 0.4])
     return mock.patch.object(_stray_changes.Baseline, "is_affordable", lambda baseline: rng.random() < share)
@@ -287,12 +287,14 @@ class TestTurns(unittest.TestCase):
     def test_a_slow_command_stays_with_its_caller(self):
         world = World(1)
         step = Step(1, 0, 1, Program(world).view.register_call(b'{"call":"add","args":[1,0]}')[1])
+        # Another program takes the step over after DEAD_SECONDS, which is 10.
         for waited, settled in (9, []), (11, [step]):
-            turn = _turns.Turn("other", now=waited, progress_at=0, state_bytes=0, is_needed=True, guessed=0, delay=0)
-            self.assertEqual(_turns.to_settle([step], turn), settled)
+            with self.subTest(waited=waited):
+                turn = _turns.Turn("other", now=waited, progress_at=0, state_bytes=0, is_needed=True, guessed=0, delay=0)
+                self.assertEqual(_turns.to_settle([step], turn), settled)
 
 
-@mock.patch.object(_turns, "DEAD_SECONDS", 2)  # so that a short run often takes a program for dead
+@mock.patch.object(_turns, "DEAD_SECONDS", 2)  # A short run then often takes a program for dead.
 class TestSimulation(unittest.TestCase):
     def changes(self, *, has_strangers=False, may_differ=False):
         changes = 0

@@ -98,8 +98,9 @@ class TestCodec(unittest.TestCase):
 
     def test_stored_forms(self):
         for value, text in STORED:
-            self.assertEqual(self.codec.encode_state({"v": value}).decode(), f'["{TYPED}",{{"v":{text}}}]')
-            self.assertEqual(repr(self.decode(text)), repr(value))
+            with self.subTest(stored=text):
+                self.assertEqual(self.codec.encode_state({"v": value}).decode(), f'["{TYPED}",{{"v":{text}}}]')
+                self.assertEqual(repr(self.decode(text)), repr(value))
 
     def test_json_stays_as_it_is_whatever_it_has(self):
         state = {TYPED: ["set", 1], "é": {"same": 1.0}, "typed": [TYPED, {}]}
@@ -116,12 +117,20 @@ class TestCodec(unittest.TestCase):
         loop = []
         loop.append(loop)
         unnamed = dataclasses.make_dataclass("Job", [])()
-        for value in object(), loop, unnamed, defaultdict(lambda: 0), type("Text", (str,), {})():
-            self.assertRaises(TypeError, self.codec.encode_state, {"v": value})
+        for name, value in {
+            "a plain object": object(),
+            "a list that contains itself": loop,
+            "a class whose name leads to another class": unnamed,
+            "a factory without a name": defaultdict(lambda: 0),
+            "a subclass of str": type("Text", (str,), {})(),
+        }.items():
+            with self.subTest(name):
+                self.assertRaises(TypeError, self.codec.encode_state, {"v": value})
 
     def test_stored_data_names_no_code(self):
         for text in '["dataclass","antigravity.fly",{}]', '["converted","Path","/"]', '["defaultdict","exit"]', '["enum","Job","bed"]', '["eval"]', "[]":
-            self.assertRaises(ValueError, self.decode, text)
+            with self.subTest(stored=text):
+                self.assertRaises(ValueError, self.decode, text)
         self.assertNotIn("antigravity", sys.modules)
 
     def test_edited_classes(self):
@@ -141,6 +150,7 @@ class TestTypes(ObjectTest):
         box = self.replicate(Box())
         self.assertEqual((repr(box.value), list(box.counts)), (repr(values), ["puts"]))
         box.put(None)
+        # The count begins at 1, and each of the two puts doubles it.
         self.assertEqual(box.count("puts"), 4)
 
     def test_a_class_that_no_module_names(self):
