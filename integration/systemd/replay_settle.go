@@ -178,7 +178,7 @@ func (p *player) checkMemory(found api.Service, programs map[string]program) err
 	if err := json.Unmarshal([]byte(p.home.peek(p.runFile("parts.json"))), &memory); err != nil {
 		return fmt.Errorf("read the memory of the supervisor: %w", err)
 	}
-	if memory.Turn != found.Token || memory.Order != found.Spec.Restarts {
+	if memory.HolderToken != found.Token || memory.StartRequests != found.Spec.Restarts {
 		return errors.New("the supervisor has not begun the present run")
 	}
 	want := p.states[p.begun]

@@ -87,7 +87,7 @@ func TestWhichImagesStart(t *testing.T) {
 	} {
 		p, store := blog(t, c.tag, "2", c.job)
 		delete(store, "/images/"+c.gone)
-		m := reconcile.Memory{Turn: 1, Occasion: c.occasion, Notes: map[string]reconcile.Note{
+		m := reconcile.Memory{HolderToken: 1, Occasion: c.occasion, Notes: map[string]reconcile.Note{
 			"app": {Container: "app", Image: reconcile.Image{ID: c.ranApp, Reference: "blog"}},
 			"job": {Container: "job", Image: reconcile.Image{ID: c.ranJob, Reference: "blog"}, Done: true},
 		}}
@@ -99,7 +99,7 @@ func TestWhichImagesStart(t *testing.T) {
 		plan := reconcile.Decide(reconcile.Facts{Parts: parts, HasData: true}, m)
 		ids := map[string]string{}
 		for _, part := range p.Parts() {
-			next, err := p.nextImage(t.Context(), part, plan.Kept[part])
+			next, err := p.nextImage(t.Context(), part, plan.KeptImages[part])
 			if err != nil {
 				t.Errorf("%s: %v", what, err)
 			}

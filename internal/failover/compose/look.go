@@ -16,7 +16,7 @@ import (
 const minDelay = time.Second
 
 // Look returns the facts of the project. It is safe for concurrent use. notes fill in what Docker forgets about images.
-func (p *Project) Look(ctx context.Context, notes map[string]reconcile.Note) ([]reconcile.Part, []reconcile.OneOff) {
+func (p *Project) Look(ctx context.Context, notes map[string]reconcile.Note) ([]reconcile.Part, []reconcile.ComposeRun) {
 	parts, oneOffs, err := p.look(ctx, notes)
 	if errors.Is(err, errRefused) { // a container may have been stopped and half removed since the list was made
 		parts, oneOffs, err = p.look(ctx, notes)
@@ -26,12 +26,12 @@ func (p *Project) Look(ctx context.Context, notes map[string]reconcile.Note) ([]
 	}
 	parts = p.settings()
 	for i := range parts {
-		parts[i].Words = err.Error()
+		parts[i].StateText = err.Error()
 	}
 	return parts, nil
 }
 
-func (p *Project) look(ctx context.Context, notes map[string]reconcile.Note) (parts []reconcile.Part, oneOffs []reconcile.OneOff, err error) {
+func (p *Project) look(ctx context.Context, notes map[string]reconcile.Note) (parts []reconcile.Part, oneOffs []reconcile.ComposeRun, err error) {
 	all, ran, err := p.observe(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -53,7 +53,7 @@ func (p *Project) look(ctx context.Context, notes map[string]reconcile.Note) (pa
 	}
 	for _, c := range ran {
 		image := images.of(ctx, observation{container: c})
-		oneOffs = append(oneOffs, reconcile.OneOff{Container: c.ID, Name: c.Labels[labelPart], Image: image, Runs: c.alive()})
+		oneOffs = append(oneOffs, reconcile.ComposeRun{Container: c.ID, Name: c.Labels[labelPart], Image: image, Runs: c.alive()})
 	}
 	return parts, oneOffs, images.err
 }
@@ -79,7 +79,7 @@ func replicasOf(name string, all []observation) (replicas []observation) {
 }
 
 func (p *Project) withState(part reconcile.Part, s observation) reconcile.Part {
-	part.State, part.Words = s.state()
+	part.State, part.StateText = s.state()
 	part.Start = s.start()
 	part.Exit = s.exit()
 	part.Signalled = s.signal != ""
@@ -110,7 +110,7 @@ func (p *Project) settings() (parts []reconcile.Part) {
 				part.Needs = append(part.Needs, reconcile.Need{Name: other, Until: milestones[need.Condition], Optional: optional})
 			}
 			if p.config.Services[other].NetworkMode == "service:"+name { // that network ends with this container
-				part.Takes = append(part.Takes, other)
+				part.RestartsAlong = append(part.RestartsAlong, other)
 			}
 		}
 		parts = append(parts, part)

@@ -62,13 +62,13 @@ func (f *File) Inherit(facts reconcile.Facts, turn, order uint64) reconcile.Memo
 		wait = formerWait{Restarts: order, Over: true}
 	}
 	ran, _ := read[formerImages](f, imagesName) // without it, the cluster has the floors
-	m := reconcile.Memory{Boot: facts.Boot, Turn: turn, Occasion: reconcile.Return, Order: wait.Restarts, Notes: map[string]reconcile.Note{}}
+	m := reconcile.Memory{Boot: facts.Boot, HolderToken: turn, Occasion: reconcile.Return, StartRequests: wait.Restarts, Notes: map[string]reconcile.Note{}}
 	m.Record = reconcile.Record{Floors: ran.Images, Unfinished: wait.Unfinished}
 	if !ran.Unsent {
-		m.Agreed = ran.Images
+		m.ClusterFloors = ran.Images
 	}
-	for _, o := range facts.OneOffs {
-		m.OneOffs = append(m.OneOffs, o.Container)
+	for _, o := range facts.ComposeRuns {
+		m.ComposeRuns = append(m.ComposeRuns, o.Container)
 	}
 	for _, p := range facts.Parts {
 		n := reconcile.Note{Container: p.Container, Image: p.Image, Done: slices.Contains(ran.Jobs, p.Name)}
@@ -77,7 +77,7 @@ func (f *File) Inherit(facts reconcile.Facts, turn, order uint64) reconcile.Memo
 		}
 		if !p.State.Active() { // a part that runs has outlasted the supervisor, or is a person's
 			n.Start = p.Start
-			n.Explained = true
+			n.StopExplained = true
 		}
 		if !n.Done {
 			n.Hold = wait.holdOf(p)

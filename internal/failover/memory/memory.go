@@ -104,7 +104,7 @@ func (f *File) RequestStart() error {
 	return smallfile.Replace(f.onCard(addedName), []byte(rand.Text()))
 }
 
-// LastRequest returns reconcile.Facts.Added.
+// LastRequest returns reconcile.Facts.AddRequest.
 func (f *File) LastRequest() (string, error) {
 	text, err := smallfile.Read(f.onCard(addedName), maxBytes)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -6,8 +6,8 @@ import "testing"
 func TestQueuedJobHidesNoCommandForAGatedUnit(t *testing.T) {
 	t.Parallel()
 	for _, role := range []Role{Down, Paused} {
-		f := Facts{Role: role, Token: 1, Waits: true, Parts: []Part{{Key: "db", Name: "db", Unit: true, State: Changing}}}
-		plan := Decide(f, Memory{Turn: 1, Notes: map[string]Note{"db": {Hold: WasStopped, LastStart: LastStart{Explained: true}}}})
+		f := Facts{Role: role, Token: 1, OnStopWait: true, Parts: []Part{{Key: "db", Name: "db", Unit: true, State: Changing}}}
+		plan := Decide(f, Memory{HolderToken: 1, Notes: map[string]Note{"db": {Hold: WasStopped, LastStart: LastStart{StopExplained: true}}}})
 		if len(plan.Listen) == 0 {
 			t.Errorf("in the role %d, nobody listens", role)
 		}

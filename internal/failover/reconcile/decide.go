@@ -8,40 +8,42 @@ import (
 	"time"
 )
 
-// retryPause follows an action for the whole service that has failed.
+// retryPause is the pause after a failed action for the whole service.
 const retryPause = 2 * time.Second
 
-// decision is one call of Decide.
+// decision has the state of one call of Decide.
 type decision struct {
 	Facts
-	plan  Plan
-	m     *Memory // of the plan
+	plan Plan
+	// mem points to plan.Memory.
+	mem   *Memory
 	parts []*part
-	// touched says that this call has found a person's command for a container.
-	touched      bool
-	statusWeight int // of the part that has given the status
+	// containerCommandSeen means that this call has found a person's start, stop or removal of a container.
+	containerCommandSeen bool
+	// statusWeight is the weight of the part from which plan.Status comes. See report.
+	statusWeight int
 }
 
-// part joins what is seen and what is remembered.
+// part joins what is observed of a part with what is remembered of it. finishPlan stores the note.
 type part struct {
 	Part
 	note Note
 }
 
-// Decide changes neither of its arguments.
+// Decide returns what the driver should do now, and the Memory for the next call. It changes neither of its arguments.
 func Decide(f Facts, m Memory) Plan {
 	d := &decision{Facts: f, plan: Plan{Memory: m, Why: map[string]Reason{}}}
-	d.m = &d.plan.Memory
+	d.mem = &d.plan.Memory
 	for _, p := range f.Parts {
-		if p.Unit && gated(p, m.Notes[p.Key], f.Role) {
+		if p.Unit && onlySeemsActive(p, m.Notes[p.Key], f.Role) {
 			p.State = Stopped
 		}
 		d.parts = append(d.parts, &part{p, m.Notes[p.Key]})
 	}
-	d.learn()
+	d.updateMemory()
 	switch d.Role {
 	case Down, Preparing:
-		d.standBy()
+		d.decideBetweenRuns()
 	case Holding:
 		d.serve()
 	case Paused:
@@ -50,89 +52,107 @@ func Decide(f Facts, m Memory) Plan {
 		d.leave()
 	}
 	d.publish()
-	d.conclude()
+	d.finishPlan()
 	return d.plan
 }
 
-// gated reports whether a unit only seems active, because systemd has a job for it that the gate will refuse.
-func gated(p Part, n Note, role Role) bool {
+// onlySeemsActive reports whether a unit that is down looks active only because systemd has queued a job for it, which
+// the closed gate will refuse. Such a unit must count as stopped, or nobody would listen for a person's commands for
+// it.
+func onlySeemsActive(p Part, n Note, role Role) bool {
 	hasJob := p.State == Changing || p.State == Stopping
 	if !hasJob || role == Holding {
 		return false
 	}
-	wasDown := n.Explained && !n.Live
+	wasDown := n.StopExplained && !n.Live
 	return wasDown && cmp.Or(p.Start, n.Start) == n.Start
 }
 
-// learn brings the memory up to date. Of two contrary pieces of news, the later step wins.
-func (d *decision) learn() {
+// updateMemory brings the memory up to date with the facts. Where two steps disagree the later step wins, so their
+// order matters.
+func (d *decision) updateMemory() {
+	// A boot resets what belongs to the previous boot. It comes first, so that it erases nothing that this call learns.
 	d.noteBoot()
 	d.noteResults()
+	// The floors come before the parts, because a person's start counts as a rollback if its image is below the floor.
 	d.noteFloors()
-	d.noteOneOffs()
+	d.noteComposeRuns()
+	// The states of the parts come before the commands, because noteCommand compares each note with the previous one to
+	// see whether a command has had an effect.
 	for _, p := range d.parts {
 		d.notePart(p)
 	}
+	// A command that an earlier call has seen began before any new `edgeraft service` command, so it must not undo that
+	// command. A command that is new counts as the later one, so that a stop right after `edgeraft service start`
+	// stands.
 	d.noteCommands(true)
-	d.noteOrders()
+	d.noteServiceCommands()
 	d.noteCommands(false)
+	// Edits of the data come after all commands, because a start accepts the edits that were made before it.
 	d.noteData()
-	d.noteTurn()
+	// This step comes last, because on a standby it discards most of what the steps above have noted.
+	d.noteLastHolder()
 }
 
+// noteResults paces the retries of failed actions, and notes what has become of a Publish.
 func (d *decision) noteResults() {
 	for _, r := range d.Results {
-		d.m.notBefore[r.Verb] = 0
+		d.mem.notBefore[r.Verb] = 0
 		if r.Err != nil {
-			d.m.notBefore[r.Verb] = d.Now + retryPause
+			d.mem.notBefore[r.Verb] = d.Now + retryPause
 		}
 		if r.Verb != Publish {
 			continue
 		}
-		if d.m.run.unpublished = r.Err; r.Err == nil {
-			d.m.sent = r.Record
-			d.m.resendAt = d.Now + retryPause
+		if d.mem.run.publishErr = r.Err; r.Err == nil {
+			d.mem.sent = r.Record
+			d.mem.resendAt = d.Now + retryPause
 		}
 	}
 }
 
-// noteTurn lets nothing count that a person does on a standby, apart from a start on one to which the service returns.
-func (d *decision) noteTurn() {
-	if d.Successor > d.m.Turn {
-		d.m.Turn = 0
+// noteLastHolder tracks whether this device is the last holder. On a standby it discards what a person does to the
+// parts, because all parts start on a new holder. The exception is a standby to which the service returns after a
+// reboot: that device keeps its images and its stops, and a person's start ends such a stop.
+func (d *decision) noteLastHolder() {
+	if d.Successor > d.mem.HolderToken {
+		d.mem.HolderToken = 0
 	}
 	if d.Role == Holding || d.Role == Paused {
-		d.m.Turn = d.Token
+		d.mem.HolderToken = d.Token
 	}
-	if d.m.Turn != 0 {
+	if d.mem.HolderToken != 0 {
 		return
 	}
-	d.m.Waking = false
-	d.m.Floors = d.m.Agreed
+	// From here on the device is a standby. Its data comes from the holder, so the cluster's record describes that
+	// data.
+	d.mem.Waking = false
+	d.mem.Floors = d.mem.ClusterFloors
 	if d.Cluster != nil {
-		d.m.Unfinished = d.Cluster.Unfinished
+		d.mem.Unfinished = d.Cluster.Unfinished
 	}
 	returns := d.Cluster == nil || d.Cluster.Returns
 	for _, p := range d.parts {
 		var lasting Note
 		if returns {
-			lasting = d.m.Notes[p.Key].untilReturn(p.note)
+			lasting = d.mem.Notes[p.Key].keptUntilReturn(p.note)
 		}
 		lasting.Container = p.note.Container
-		lasting.LastStart = LastStart{Start: p.note.Start, Explained: true, Early: p.note.Early}
+		lasting.LastStart = LastStart{Start: p.note.Start, StopExplained: true, Early: p.note.Early}
 		p.note = lasting
 	}
-	// The other holder may have upgraded the data, for which the images that have last run here are too old.
-	upgraded := d.m.Unfinished || d.some(func(p *part) bool { return d.belowFloor(p.note.Image) != nil })
+	// The other holder may have upgraded the data. The images that last ran here would then be too old, so the next run
+	// follows the tags.
+	upgraded := d.mem.Unfinished || d.anyPart(func(p *part) bool { return d.belowFloor(p.note.Image) != nil })
 	if !returns || upgraded {
-		d.m.Occasion = Arrival
+		d.mem.Occasion = Arrival
 	}
 }
 
-// untilReturn keeps what a plain device keeps through a reboot: the image of a part, the work of a job, and a stop that
-// nothing has ended.
-func (n Note) untilReturn(now Note) Note {
-	lasting := Note{Image: n.Image, Accepted: n.Accepted, Done: n.Done, Passed: n.Passed, LeftOut: n.LeftOut}
+// keptUntilReturn returns what a plain device keeps of a note through a reboot: the image of the part, the finished
+// work of a job, and a person's stop. now is the note after this call, in which a start may have ended the stop.
+func (n Note) keptUntilReturn(now Note) Note {
+	lasting := Note{Image: n.Image, Accepted: n.Accepted, Done: n.Done, ImageChanged: n.ImageChanged, LeftOut: n.LeftOut}
 	stopped := n.Hold == WasStopped || n.Hold == NotMade
 	if stopped && now.Hold != "" {
 		lasting.Hold = n.Hold
@@ -140,38 +160,43 @@ func (n Note) untilReturn(now Note) Note {
 	return lasting
 }
 
-// pause lets frozen time prove no start, and an outage excuse no missing record.
+// pause decides while the parts are frozen. A part that was not yet steady begins its count again, because frozen time
+// proves nothing. A Publish that failed in the outage is forgotten, or it would let an unrecorded image start.
 func (d *decision) pause() {
-	d.m.run.paused = d.Now
-	d.m.run.unpublished = nil
-	d.m.run.failedChecks = 0
+	d.mem.run.paused = d.Now
+	d.mem.run.publishErr = nil
+	d.mem.run.failedChecks = 0
 	for _, p := range d.parts {
-		if h := &p.note.history; d.Now-h.upSince < steadyRun {
-			h.upSince = 0
+		if rs := &p.note.restarts; d.Now-rs.upSince < steadyRun {
+			rs.upSince = 0
 		}
 	}
 }
 
-// leave precedes the driver's own stops, which must not pass for a person's.
+// leave decides just before the driver stops all parts. Those stops are marked as explained, or they would pass for a
+// person's.
 func (d *decision) leave() {
-	d.m.Stage = Closing
+	d.mem.Stage = Closing
 	for _, p := range d.parts {
-		p.note.Explained = true
+		p.note.StopExplained = true
 	}
+	// A Publish goes on, because the next holder needs the record.
 	d.cancel(func(v Verb) bool { return v != Publish })
 }
 
-func (d *decision) conclude() {
-	d.plan.Kept, d.plan.Unfit = d.chooseImages()
-	d.plan.Attended = d.some(d.awaitsPerson)
-	d.plan.Dormant = d.plan.Attended && !d.some(d.comes)
+// finishPlan fills in the summaries of the plan, and stores the notes in its memory.
+func (d *decision) finishPlan() {
+	d.plan.KeptImages, d.plan.Unfit = d.chooseImages()
+	d.plan.AwaitsPerson = d.anyPart(d.awaitsPerson)
+	d.plan.Dormant = d.plan.AwaitsPerson && !d.anyPart(d.willRun)
 	d.plan.Resting = d.resting()
 	notes := map[string]Note{}
-	if d.some(isUnknown) { // its replicas are not among the parts
-		maps.Copy(notes, d.m.Notes)
+	// While systemd or dockerd is silent, Facts.Parts lacks the replicas, and their notes must not be lost.
+	if d.anyPart(isUnknown) {
+		maps.Copy(notes, d.mem.Notes)
 	} else {
-		d.m.looked = true
-		d.m.Upgrading = d.doing(is(Upgrade))
+		d.mem.hasSeenParts = true
+		d.mem.Upgrading = d.doing(isVerb(Upgrade))
 	}
 	for _, p := range d.parts {
 		notes[p.Key] = p.note
@@ -179,19 +204,21 @@ func (d *decision) conclude() {
 			d.plan.Listen = append(d.plan.Listen, p.Key)
 		}
 	}
-	d.m.Notes = notes
+	d.mem.Notes = notes
 }
 
+// listensTo reports whether the driver must listen for a person's commands for a unit. Only the last holder listens,
+// because commands on a standby do not count.
 func (d *decision) listensTo(p *part) bool {
-	if d.m.Turn == 0 || p.State.Active() {
+	if d.mem.HolderToken == 0 || p.State.Active() {
 		return false
 	}
 	return !d.busyWith(p)
 }
 
-func (d *decision) some(is func(*part) bool) bool { return slices.ContainsFunc(d.parts, is) }
+func (d *decision) anyPart(is func(*part) bool) bool { return slices.ContainsFunc(d.parts, is) }
 
-// named returns the parts with these names, with all their replicas.
+// named returns the parts with these names, including all their replicas.
 func (d *decision) named(names ...string) []*part {
 	return slices.DeleteFunc(slices.Clone(d.parts), func(p *part) bool { return !slices.Contains(names, p.Name) })
 }
@@ -205,16 +232,17 @@ func isHeld(p *part) bool    { return p.note.held() }
 
 func (d *decision) do(a Action) { d.plan.Actions = append(d.plan.Actions, a) }
 
-// try begins an action for the whole service, unless one of its kind is under way or has just failed.
+// try adds an action for the whole service to the plan, unless an action with the same verb is under way or has just
+// failed.
 func (d *decision) try(a Action) {
-	if !d.doing(is(a.Verb)) && d.reached(d.m.notBefore[a.Verb]) {
+	if !d.doing(isVerb(a.Verb)) && d.reachedOrWakeAt(d.mem.notBefore[a.Verb]) {
 		d.do(a)
 	}
 }
 
-func is(verb Verb) func(Verb) bool { return func(v Verb) bool { return v == verb } }
+func isVerb(verb Verb) func(Verb) bool { return func(v Verb) bool { return v == verb } }
 
-// doing also counts the actions of this plan.
+// doing reports whether an action of a kind is under way, or is in this plan.
 func (d *decision) doing(kind func(Verb) bool) bool {
 	return slices.ContainsFunc(slices.Concat(d.Busy, d.plan.Actions), func(a Action) bool { return kind(a.Verb) })
 }
@@ -230,7 +258,7 @@ func (d *decision) result(kind func(Verb) bool) (r Result, found bool) {
 	return r, false
 }
 
-// busyWith also counts the actions of this plan.
+// busyWith reports whether an action for a part is under way, or is in this plan.
 func (d *decision) busyWith(p *part) bool {
 	return slices.ContainsFunc(slices.Concat(d.Busy, d.plan.Actions), func(a Action) bool { return a.concerns(p) })
 }
@@ -239,8 +267,8 @@ func (a Action) concerns(p *part) bool {
 	return slices.ContainsFunc(a.Parts, func(other Part) bool { return other.Key == p.Key })
 }
 
-// reached reports whether a time has come, and otherwise asks for a call at that time.
-func (d *decision) reached(t time.Duration) bool {
+// reachedOrWakeAt reports whether a time has come. If it has not, reached asks for a call of Decide at that time.
+func (d *decision) reachedOrWakeAt(t time.Duration) bool {
 	if d.Now >= t {
 		return true
 	}

@@ -6,116 +6,172 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
-// Facts has all that is observed.
+// Facts is all that the driver has observed for one call of Decide.
 type Facts struct {
-	Now  time.Duration // since the boot
-	Boot string        // the ID of that boot
+	// Now is the time since the boot, and Boot is the ID of that boot.
+	Now  time.Duration
+	Boot string // the ID of that boot
 
-	Role  Role
-	Token uint64 // of the run, from Preparing to Leaving
+	Role Role
+	// Token is the fencing token of the run. It is set in all roles but Down.
+	Token uint64
 	// Successor is the last token under which another device is known to have taken the service.
 	Successor uint64
-	// Barred is the reason why no run here could continue containers that a person starts now, or nil.
+	// Barred is the reason why no run on this device could continue the containers that a person starts now, or nil.
 	Barred error
 
-	Cluster  *Cluster // nil before its first answer
-	Added    string   // changes with each `service add` that restarts the supervisor
-	Waits    bool     // --on-stop wait
-	HasCheck bool     // --check
-	HasData  bool     // without folders, no image is too old
-	Meant    []string // --accept
+	// Cluster is nil until the cluster has answered for the first time.
+	Cluster *Cluster
+	// AddRequest changes with each `service add` that restarts the supervisor.
+	AddRequest string
+	// OnStopWait means that the service has --on-stop wait.
+	OnStopWait bool
+	// HasCheck means that the service has --check.
+	HasCheck bool
+	// HasData means that the service has --data. Without data there are no floors, and no image is too old.
+	HasData bool
+	// Meant has the names that were given to --accept.
+	Meant []string
 
-	Parts    []Part    // the units in their order, and then the containers
-	OneOffs  []OneOff  // that run, or that dockerd remembers
-	Commands []Command // in the order of their beginning
-	Busy     []Action
-	Results  []Result // since the last call
+	// Parts has the units in the order of their start, and then the containers.
+	Parts []Part
+	// ComposeRuns has the containers of `docker compose run` that are running, or that dockerd still remembers.
+	ComposeRuns []ComposeRun
+	// Commands has the commands of persons, in the order in which they began.
+	Commands []Command
+	// Busy has the actions that are under way.
+	Busy []Action
+	// Results has the actions that have ended since the last call.
+	Results []Result
 
-	// Edited says that files have changed since the end of the last run, or since Plan.Recount. Chosen says that a
-	// person has replaced them with `edgeraft data`. Each is given once, at the beginning of Preparing. Edited is also
-	// given before the supervisor ends.
-	Edited, Chosen bool
-	// Mixed says that a person has applied an edit to only some parts. It only matters while Memory.Unfinished.
-	Mixed bool
-	// Settled says that no copy of the data from before Memory.RolledBack can take over.
-	Settled          bool
-	HasProcess       bool // in the fence
+	// DataEdited means that the data has changed since the end of the last run, or since Plan.ResetEdits. DataChosen
+	// means that a person has replaced the data with `edgeraft data`. The driver sets each of them once, at the
+	// beginning of Preparing. It also sets DataEdited before the supervisor ends.
+	DataEdited, DataChosen bool
+	// PartlyApplied means that a person has applied an edit of the Compose files to only some parts. It matters only
+	// while Record.Unfinished is set.
+	PartlyApplied bool
+	// RollbackReplicated means that no standby can take over with data from before Memory.RolledBack.
+	RollbackReplicated bool
+	// HasProcess means that the service's slice has a process.
+	HasProcess bool
+	// PackagesChanging means that the package manager is at work.
 	PackagesChanging bool
-	Healthy          bool // package lease reports that all parts serve, and that --check passes
+	// Healthy means that package lease reports the service as running: all parts serve, and --check passes.
+	Healthy bool
 }
 
-// Role is what package lease allows.
+// Role says what package lease allows at the moment.
 type Role uint8
 
-// The roles.
+// The package comment shows how the roles follow one another.
 const (
-	Down      Role = iota // no run is under way
-	Preparing             // the device has the lock and the data, and the gate is closed
-	Holding               // parts may start
-	Paused                // they are frozen
-	Leaving               // the driver stops or kills them
+	// Down means that no run is under way.
+	Down Role = iota
+	// Preparing means that the device has the lock and the data, and that the gate is still closed.
+	Preparing
+	// Holding means that parts may start.
+	Holding
+	// Paused means that the parts are frozen.
+	Paused
+	// Leaving means that the driver stops or kills the parts.
+	Leaving
 )
 
-// Cluster has what counts of the service's definition.
+// Cluster has the fields of the service's definition that Decide needs.
 type Cluster struct {
-	Order  uint64 // counts the commands of edgeraft that ask for a start
-	Halted bool   // by `edgeraft service stop`
-	// Returns says that the service has left this device at a shutdown, and is to come back.
+	// StartRequests counts the commands of edgeraft that ask for a start, such as `service start` and `service
+	// restart`.
+	StartRequests uint64
+	// Halted means that a person has typed `edgeraft service stop`.
+	Halted bool
+	// Returns means that the service has left this device at a shutdown, and is to come back.
 	Returns bool
 	Record
 }
 
-// Record is what a device must know before it takes the data over.
+// Record is what a device must know about the data before it takes the data over. The last holder publishes it.
 type Record struct {
-	Floors     []api.UsedImage `json:"floors,omitempty"`
-	Unfinished bool            `json:"unfinished,omitempty"` // a migration has begun, and has not succeeded
+	// Floors has the floor of each part (rule 4).
+	Floors []api.UsedImage `json:"floors,omitempty"`
+	// Unfinished means that a migration has begun and has not succeeded. It is set when an awaited job starts at a
+	// person's command or after an Upgrade, and is cleared when all awaited jobs are done.
+	Unfinished bool `json:"unfinished,omitempty"`
 }
 
-// Part is one unit or container, with its settings.
+// Part is one unit or container, with its settings and its observed state.
 type Part struct {
-	Key    string // Name, with a suffix from the second replica on
-	Name   string // of the unit, or in the Compose file
+	// Key identifies the part. It is the Name, with a suffix from the second replica on.
+	Key string
+	// Name is the name of the unit, or the name in the Compose file.
+	Name string
+	// Unit is true for a unit, and false for a container.
 	Unit   bool
 	Work   Work
 	Policy Policy
 	Needs  []Need
-	Pulls  []string // the names of the parts that systemd starts with it; like Takes, it only matters during a run
-	Takes  []string // the names of the parts that restart with it
-	Hooked bool     // its start runs a hook with the image of its tag
+	// PullsIn names the parts that systemd starts together with this one. It matters only during a run.
+	PullsIn []string
+	// RestartsAlong names the parts that restart together with this one. It matters only during a run.
+	RestartsAlong []string
+	// Hooked means that the start of the part runs a hook, which uses the image that the part's tag names.
+	Hooked bool
 
 	State State
-	Words string // follow its name to describe that state, such as "ended with exit code 1"
-	// Start tells its last start, even a refused one, from all others. It is empty if none is known.
-	Start     string
-	Exit      Exit // if it has Ended
-	Signalled bool // by `docker kill`, since that start
+	// StateText describes the state in words that follow the part's name, such as "ended with exit code 1".
+	StateText string
+	// Start identifies the part's last start, even a refused one. It is empty if no start is known.
+	Start string
+	// Exit is valid only in the state Ended.
+	Exit Exit
+	// Signalled means that the part has got a signal from `docker kill` since its last start.
+	Signalled bool
 
-	Container string // its ID
-	Loose     bool   // it was made from the user's files, so it starts outside of the slice and without the lease
-	// Image is that of the container. Without one it is Note.Image, if Docker still has that.
+	// Container is the ID of the part's container, or "".
+	Container string
+	// Loose means that the container was made from the user's own files, as by `docker compose up`. Such a container
+	// starts outside of the service's slice, and needs no lease to start.
+	Loose bool
+	// Image is the image of the container. If there is no container, it is Note.Image, provided that Docker still has
+	// that image.
 	Image Image
-	// Tagged is the image that the accepted files name. It has no ID if it is missing.
+	// Tagged is the image that the tag in the accepted files names now. It has no ID if that image is missing.
 	Tagged Image
 }
 
-// State is that of a Part.
+// State is the observed state of a Part.
 type State uint8
 
-// The states.
+// The states from Changing on are the active ones.
 const (
-	Unknown     State = iota // systemd or dockerd does not answer, and Words has the error
-	Absent                   // it has no container
-	Created                  // and never started
-	Refused                  // its last start has failed before the program began
-	Ended                    // by itself, by a kill or by a power cut
-	Interrupted              // systemd has stopped it with another unit, which has crashed or which edgeraft has stopped
-	Stopped                  // through systemd or dockerd, whoever has asked; also a unit that has never run
-	Changing                 // it starts, or has not passed its health check yet, or ends
-	Stopping                 // systemd carries out a stop that will leave it Stopped
-	Unhealthy                // it fails its own health check
-	Stranded                 // it runs in the network of a container that is gone
-	Up                       // and healthy, if it has a check
-	Idle                     // a unit that is active, and needs no process
+	// Unknown means that systemd or dockerd does not answer. Part.StateText has the error.
+	Unknown State = iota
+	// Absent means that the part has no container.
+	Absent
+	// Created means that the container exists, and has never been started.
+	Created
+	// Refused means that the last start has failed before the program began.
+	Refused
+	// Ended means that the program has ended by itself, by a kill or by a power cut.
+	Ended
+	// Interrupted means that systemd has stopped the unit along with another unit, which has crashed or which edgeraft
+	// has stopped.
+	Interrupted
+	// Stopped means that the part was stopped through systemd or dockerd, by anyone. A unit that has never run is also
+	// Stopped.
+	Stopped
+	// Changing means that the part is starting, has not passed its own health check yet, or is ending.
+	Changing
+	// Stopping means that systemd is carrying out a stop, after which the unit will be Stopped.
+	Stopping
+	// Unhealthy means that the part runs, and fails its own health check.
+	Unhealthy
+	// Stranded means that the part runs in the network of a container that is gone.
+	Stranded
+	// Up means that the part runs, and passes its own health check if it has one.
+	Up
+	// Idle means that the unit is active, and needs no process.
+	Idle
 )
 
 // Active reports whether a part in this state runs, or is busy with its start or its end.
@@ -126,90 +182,103 @@ func (s State) hung() bool { return s == Unhealthy || s == Stranded }
 // Exit tells how a Part has Ended.
 type Exit uint8
 
-// The exits.
 const (
 	Failure Exit = iota
-	Success      // also a code with which a unit asks for its restart
-	Killed       // as by the fence or a power cut
+	// Success is the exit code 0, or a code with which a unit asks for its restart.
+	Success
+	// Killed is the end by a kill, as through the fence or a power cut.
+	Killed
 )
 
-// Work tells what the settings of a Part say about an end with Success.
+// Work says whether a Part that ends with Success is a finished job, or has to be restarted.
 type Work uint8
 
-// The kinds of work.
 const (
-	Serves   Work = iota // it is restarted, like each unit
-	Awaited              // a job without which another part does not start
-	Finishes             // a job, by its restart policy
-	Unstated             // a job if it ends within failover.JobTime of its first start
+	// Serves marks a part that is always restarted. Each unit is of this kind.
+	Serves Work = iota
+	// Awaited marks a job that must complete before another part starts, such as a migration.
+	Awaited
+	// Finishes marks a part that its restart policy shows to be a job.
+	Finishes
+	// Unstated marks a part that counts as a job if it ends within failover.JobTime of its first start.
+	Unstated
 )
 
-// Policy is what systemd or Docker would do without edgeraft.
+// Policy is the restart policy that systemd or Docker would apply without edgeraft.
 type Policy struct {
+	// Restarts means that the part is restarted after a failure.
 	Restarts bool
-	Always   bool // also after a success
-	AtBoot   bool // a boot undoes a person's stop
-	Delay    time.Duration
+	// Always means that it is also restarted after a success.
+	Always bool
+	// AtBoot means that a boot undoes a person's stop.
+	AtBoot bool
+	// Delay is the pause before a restart.
+	Delay time.Duration
 }
 
-// Need is a part that comes before another one.
+// Need names a part that must reach a milestone before another part starts.
 type Need struct {
 	Name  string
 	Until Milestone
-	// Optional says that it only gives an order, and holds nothing back while it is stopped.
+	// Optional means that the need only orders the starts. The needed part holds nothing back while it is stopped.
 	Optional bool
 }
 
 // Milestone is a condition of depends_on.
 type Milestone uint8
 
-// The milestones.
 const (
 	Started Milestone = iota
 	Healthy
 	Completed
 )
 
-// Image is an image on this device. Docker forgets most of this when the image loses its tag.
+// Image is an image on this device. The memory stores all of it, because Docker forgets most of it when the image loses
+// its tag.
 type Image struct {
-	ID        string        `json:"id"`
-	Reference string        `json:"reference,omitempty"` // the name under which the part has got it, without ":latest"
-	Digest    string        `json:"digest,omitempty"`
-	Used      api.UsedImage `json:"used,omitzero"`
+	ID string `json:"id"`
+	// Reference is the name under which the part has got the image, without ":latest".
+	Reference string `json:"reference,omitempty"`
+	Digest    string `json:"digest,omitempty"`
+	// Used has the versions by which images are compared.
+	Used api.UsedImage `json:"used,omitzero"`
 }
 
-// OneOff is a container of `docker compose run` that has been started.
-type OneOff struct {
+// ComposeRun is a container that `docker compose run` has started.
+type ComposeRun struct {
 	Container string
-	Name      string // of its part
-	Image     Image
-	Runs      bool
+	// Name is the name of the part from which the container was made.
+	Name  string
+	Image Image
+	Runs  bool
 }
 
-// Command is what a person has asked of systemd or Docker. It matters where it leaves no trace in a State. It is
+// Command is what a person has asked of systemd or Docker. It matters where it leaves no trace in a State. A command is
 // among the Facts from its beginning until the first call after its end, unless it is known to fail.
 type Command struct {
 	Wish Wish
-	// Parts has keys. A Name also stands for all replicas that are down.
-	Parts    []string
-	Repeated bool // an earlier call has had it
-	AtWork   bool
+	// Parts has the keys of the parts. A Name also stands for all replicas of that name that are down.
+	Parts []string
+	// Repeated means that an earlier call of Decide has had this command.
+	Repeated bool
+	// AtWork means that the command has not ended yet.
+	AtWork bool
 }
 
 // Wish is the kind of a Command.
 type Wish uint8
 
-// The wishes.
 const (
 	WishStart Wish = iota
 	WishStop
 	WishRemove
 )
 
-// Result is the end of an Action.
+// Result is the outcome of an Action.
 type Result struct {
 	Action
 	Err error
-	// Dropped says that it was cancelled, or that a person's command or a pause has come in between.
+	// Dropped means that the action was cancelled, or was overtaken by a person's command or by a pause. That is no
+	// failure.
 	Dropped bool
 }

@@ -18,16 +18,18 @@ func floorOf(floors []api.UsedImage, name string) (floor api.UsedImage) {
 	return floor
 }
 
-// older returns a failover.OlderImageError if an image of a part is older than another one.
-func (d *decision) older(image, than api.UsedImage) error {
+// olderError returns a failover.OlderImageError if image is older than the image than, and nil otherwise. Two images
+// with no known order give nil both ways, and so does an image that --accept names.
+func (d *decision) olderError(image, than api.UsedImage) error {
 	if image == than {
 		return nil
 	}
 	return failover.CheckImages(service.Spec{Images: []api.UsedImage{than}, Meant: d.Meant}, []api.UsedImage{image})
 }
 
+// belowFloor returns a failover.OlderImageError if an image is older than the floor of its part, and nil otherwise.
 func (d *decision) belowFloor(image Image) error {
-	return d.older(image.Used, floorOf(d.m.Floors, image.Used.Part))
+	return d.olderError(image.Used, floorOf(d.mem.Floors, image.Used.Part))
 }
 
 func (d *decision) setFloor(image api.UsedImage) {
@@ -39,27 +41,29 @@ func (d *decision) setFloor(image api.UsedImage) {
 		names = append(names, p.Name)
 	}
 	slices.Sort(names)
-	d.m.Floors, _ = failover.WithImages(d.m.Floors, []api.UsedImage{image}, slices.Compact(names))
+	d.mem.Floors, _ = failover.WithImages(d.mem.Floors, []api.UsedImage{image}, slices.Compact(names))
 }
 
-// noteFloors takes each floor that the cluster has changed, unless this device has a later one to tell.
+// noteFloors takes each floor that has changed in the cluster since the last call. A floor that this device has changed
+// too stays, unless it is older than the cluster's.
 func (d *decision) noteFloors() {
 	if d.Cluster != nil {
 		for _, theirs := range d.Cluster.Floors {
-			agreed := floorOf(d.m.Agreed, theirs.Part)
-			ours := floorOf(d.m.Floors, theirs.Part)
-			later := ours != agreed && d.older(ours, theirs) == nil
+			agreed := floorOf(d.mem.ClusterFloors, theirs.Part)
+			ours := floorOf(d.mem.Floors, theirs.Part)
+			later := ours != agreed && d.olderError(ours, theirs) == nil
 			if theirs != agreed && !later {
 				d.setFloor(theirs)
 			}
 		}
-		d.m.Agreed = d.Cluster.Floors
+		d.mem.ClusterFloors = d.Cluster.Floors
 	}
-	// If the cluster heard of a rollback before the standbys have its data, the newer data could get the older image.
-	if !d.Settled || d.Role != Holding {
+	// A rollback lowers the floor only when the standbys have the rolled-back data. Otherwise a standby with the newer
+	// data could start the older image on that data.
+	if !d.RollbackReplicated || d.Role != Holding {
 		return
 	}
-	d.m.RolledBack = 0
+	d.mem.RolledBack = 0
 	for _, p := range d.parts {
 		if p.note.Rollback {
 			p.note.Rollback = false
@@ -68,98 +72,106 @@ func (d *decision) noteFloors() {
 	}
 }
 
-// noteOneOffs counts each container of `docker compose run` once, because people migrate with them.
-func (d *decision) noteOneOffs() {
-	if d.some(isUnknown) {
+// noteComposeRuns lets each container of `docker compose run` raise the floors once, because people run migrations with
+// that command. Raising them at each call would undo a later rollback.
+func (d *decision) noteComposeRuns() {
+	// The list is incomplete while dockerd is silent, and a container that was forgotten now would count again later.
+	if d.anyPart(isUnknown) {
 		return
 	}
-	known := d.m.OneOffs
-	d.m.OneOffs = nil
-	for _, o := range d.OneOffs {
-		d.m.OneOffs = append(d.m.OneOffs, o.Container)
+	known := d.mem.ComposeRuns
+	d.mem.ComposeRuns = nil
+	for _, o := range d.ComposeRuns {
+		d.mem.ComposeRuns = append(d.mem.ComposeRuns, o.Container)
 		if parts := d.named(o.Name); len(parts) > 0 && !slices.Contains(known, o.Container) {
-			d.raiseSharers(parts[0], o.Image)
+			d.raiseSharedFloors(parts[0], o.Image)
 		}
 	}
 }
 
-// sharers returns the parts for which the files name the same image, including this one.
+// sharers returns the containers for which the accepted files name the same image as for p, including p.
 func (d *decision) sharers(p *part) []*part {
 	return slices.DeleteFunc(d.containers(), func(other *part) bool { return other.Tagged.Reference != p.Tagged.Reference })
 }
 
-func (i Image) of(p *part) Image {
+// forPart returns the image labelled with the name of a part, so that it is compared with that part's floor.
+func (i Image) forPart(p *part) Image {
 	i.Used.Part = p.Name
 	return i
 }
 
-// raiseSharers follows a job, which migrates for the program whose image it has.
-func (d *decision) raiseSharers(job *part, image Image) {
+// raiseSharedFloors raises the floors of all parts that share a job's image. A job migrates the data for the program in
+// its own image, so an older version of that program no longer fits the data.
+func (d *decision) raiseSharedFloors(job *part, image Image) {
 	for _, p := range d.sharers(job) {
-		shared := image.of(p)
-		if d.older(floorOf(d.m.Floors, p.Name), shared.Used) != nil {
+		shared := image.forPart(p)
+		if d.olderError(floorOf(d.mem.Floors, p.Name), shared.Used) != nil {
 			d.setFloor(shared.Used)
 		}
-		if d.older(p.note.Image.Used, shared.Used) != nil {
+		// The job has migrated past the image of a rollback, which must therefore not lower the floor any more.
+		if d.olderError(p.note.Image.Used, shared.Used) != nil {
 			p.note.Rollback = false
 		}
 	}
 }
 
-// use records the image of a container that has started, or is about to.
-func (d *decision) use(p *part) {
+// recordImage records the image of a container that has started, or is about to start.
+func (d *decision) recordImage(p *part) {
 	before := p.note.Image
 	p.note.Image = p.Image
+	// The new image may change the data, so the jobs that are done must not be repeated on that data.
 	if before.ID != "" && before.ID != p.Image.ID {
 		for _, other := range d.parts {
-			other.note.Passed = other.note.Done
+			other.note.ImageChanged = other.note.Done
 		}
 	}
-	p.note.Passed = false
+	p.note.ImageChanged = false
+	// An image below the floor lowers the floor only later. See noteFloors.
 	if d.belowFloor(p.Image) == nil {
 		d.setFloor(p.Image.Used)
 	}
 	if p.Work != Awaited {
 		return
 	}
-	d.raiseSharers(p, p.Image)
-	// Two builds may have no order. But a part that has had the job's last image needs its next one.
+	d.raiseSharedFloors(p, p.Image)
+	// Two builds of one tag may have no order, so the floor cannot protect the parts that ran with the job's previous
+	// image. Those parts get the job's new image as the only one with which they may start.
 	for _, other := range d.sharers(p) {
 		together := before.ID != "" && other.note.Image.ID == before.ID
-		if shared := p.Image.of(other); together && d.older(shared.Used, other.note.Image.Used) == nil {
+		if shared := p.Image.forPart(other); together && d.olderError(shared.Used, other.note.Image.Used) == nil {
 			other.note.Image = shared
 		}
 	}
 }
 
-// behind reports whether a container lacks the image that has last run for its part.
-func behind(p *part) bool {
+// lacksLastImage reports whether a container has another image than the one that has last run for its part.
+func lacksLastImage(p *part) bool {
 	both := p.Image.ID != "" && p.note.Image.ID != ""
 	return both && p.Image.ID != p.note.Image.ID
 }
 
-// outdated reports whether only a person may start a container.
+// outdated reports whether the image of a container may be too old for the data, so that only a person may start it.
 func (d *decision) outdated(p *part) bool {
-	if behind(p) && !p.note.Asked {
+	if lacksLastImage(p) && !p.note.StartRequested {
 		return true
 	}
-	if p.Work == Awaited && d.trails(p) {
+	if p.Work == Awaited && d.jobIsOlder(p) {
 		return true
 	}
 	return d.belowFloor(p.Image) != nil && !p.note.Rollback
 }
 
-// trails reports whether the image of a job is older than that of a part which it migrates for.
-func (d *decision) trails(job *part) bool {
-	return slices.ContainsFunc(d.sharers(job), func(p *part) bool { return d.older(job.Image.of(p).Used, p.note.Image.Used) != nil })
+// jobIsOlder reports whether the image of a job is older than the image of a part for which the job migrates.
+func (d *decision) jobIsOlder(job *part) bool {
+	return slices.ContainsFunc(d.sharers(job), func(p *part) bool { return d.olderError(job.Image.forPart(p).Used, p.note.Image.Used) != nil })
 }
 
-// unsent reports whether the cluster lacks the record of the last holder.
-func (d *decision) unsent() bool {
-	if d.Cluster == nil || d.m.Turn == 0 {
+// recordUnsent reports whether this device is the last holder, and the cluster has a different record.
+func (d *decision) recordUnsent() bool {
+	if d.Cluster == nil || d.mem.HolderToken == 0 {
 		return false
 	}
-	return !d.m.equal(d.Cluster.Record)
+	return !d.mem.equal(d.Cluster.Record)
 }
 
 func (r Record) equal(other Record) bool {
@@ -168,33 +180,39 @@ func (r Record) equal(other Record) bool {
 
 func pendingJob(p *part) bool { return p.Work == Awaited && !p.note.Done }
 
+// publish sends the record to the cluster if the cluster lacks it.
 func (d *decision) publish() {
-	if d.m.Turn != 0 && !d.some(pendingJob) {
-		d.m.Unfinished = false
+	if d.mem.HolderToken != 0 && !d.anyPart(pendingJob) {
+		d.mem.Unfinished = false
 	}
-	if !d.unsent() {
+	if !d.recordUnsent() {
 		return
 	}
-	// The definition arrives a moment after the answer, so the same record is not sent again at once.
-	if !d.m.equal(d.m.sent) || d.reached(d.m.resendAt) {
-		d.try(Action{Verb: Publish, Record: d.m.Record})
+	// The new definition arrives a moment after the answer to Publish, so the same record is not sent again at once.
+	if !d.mem.equal(d.mem.sent) || d.reachedOrWakeAt(d.mem.resendAt) {
+		d.try(Action{Verb: Publish, Record: d.mem.Record})
 	}
 }
 
-// ErrPinned is in the error of a Publish if no standby can take over, so that none needs the record yet.
+// ErrPinned is wrapped by the error of a Publish while the service is pinned. No standby can take over then, so no
+// standby needs the record yet.
 var ErrPinned = errors.New("the service is pinned")
 
-// awaitsRecord keeps an image from the data until the cluster knows of it. After a failure, that only applies to the
-// first start of an image that would make the cluster's one too old.
+// awaitsRecord reports whether the start of a part must wait until the cluster has the record. Otherwise a standby with
+// the older image could take over data that the new image has migrated.
+//
+// After a failed Publish the service should still run, so the wait is then limited to the first start of an image that
+// makes the cluster's floor too old.
 func (d *decision) awaitsRecord(p *part) bool {
-	switch failure := d.m.run.unpublished; {
-	case !d.unsent():
+	switch failure := d.mem.run.publishErr; {
+	case !d.recordUnsent():
 		return false
 	case failure == nil:
 		return true
-	case p.note.history.begun || errors.Is(failure, ErrPinned):
+	case p.note.restarts.started || errors.Is(failure, ErrPinned):
 		return false
 	}
-	withoutAccept := service.Spec{Images: []api.UsedImage{p.Image.Used}} // a person may withdraw --accept later
-	return failover.CheckImages(withoutAccept, []api.UsedImage{floorOf(d.m.Agreed, p.Name)}) != nil
+	// The images are compared without --accept, because a person may withdraw that option later.
+	withoutAccept := service.Spec{Images: []api.UsedImage{p.Image.Used}}
+	return failover.CheckImages(withoutAccept, []api.UsedImage{floorOf(d.mem.ClusterFloors, p.Name)}) != nil
 }

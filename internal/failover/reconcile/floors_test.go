@@ -16,9 +16,9 @@ func TestOnlyAPinLetsANewerImageStartUnrecorded(t *testing.T) {
 		failure error
 		starts  bool
 	}{
-		"a newer image": {"2", io.EOF, false},
-		"under a pin":   {"2", ErrPinned, true},
-		"another build": {"1", io.EOF, true},
+		"a newer image":             {tag: "2", failure: io.EOF, starts: false},
+		"a newer image under a pin": {tag: "2", failure: ErrPinned, starts: true},
+		"another build":             {tag: "1", failure: io.EOF, starts: true},
 	} {
 		image := Image{ID: "a", Used: api.UsedImage{Part: "app", Name: "wiki", Tag: c.tag, Digest: "a"}}
 		plan := Decide(Facts{

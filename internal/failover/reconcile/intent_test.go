@@ -18,7 +18,7 @@ func TestNewPartWithoutAContainerWaits(t *testing.T) {
 	m = Decide(f, m).Memory
 	f.Boot = "next"
 	f.Parts[0].State = Ended
-	f.Results = []Result{{Action: Action{Verb: Complete}}}
+	f.Results = []Result{{Action: Action{Verb: MakeMissing}}}
 	if why := Decide(f, m).Why; why["app"] != Underway || why["new"] != NotMade {
 		t.Errorf("after a boot, the parts are %v", why)
 	}

@@ -2,14 +2,16 @@ package reconcile
 
 import "slices"
 
-// Making tells from which files a person has last made a container. Only those files may be adopted, because a later
-// edit has no consent of root. The driver keeps it up to date.
+// Making records from which state of the Compose files a person has last made a container. Only that state may be
+// adopted, because root has not consented to a later edit. The driver keeps the record up to date.
 type Making struct {
-	Containers []string `json:"containers,omitempty"` // the loose ones, also of parts that are not accepted yet
-	Files      string   `json:"files,omitempty"`      // changes with each edit
+	// Containers has the IDs of the loose containers, including those of parts that are not accepted yet.
+	Containers []string `json:"containers,omitempty"`
+	// Files identifies the state of the files. It changes with each edit.
+	Files string `json:"files,omitempty"`
 }
 
-// Then adds a later look. Its files count if it has found a new container.
+// Then returns the record after a later look. The files of that look count only if the look has found a new container.
 func (m Making) Then(look Making) Making {
 	if !slices.ContainsFunc(look.Containers, func(id string) bool { return !slices.Contains(m.Containers, id) }) {
 		look.Files = m.Files

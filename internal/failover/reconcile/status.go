@@ -26,14 +26,16 @@ func (p Part) title() string {
 }
 
 // Sentence describes the state of a part for people.
-func (p Part) Sentence() string { return p.title() + " " + p.Words }
+func (p Part) Sentence() string { return p.title() + " " + p.StateText }
 
-// tell takes the words that follow the name of the part.
+// tell reports a part with words that follow its name.
 func (d *decision) tell(p *part, why Reason, standing Standing, words string) {
 	d.report(p, why, standing, p.title()+" "+words)
 }
 
-// report gives the status to the worst part. Among equals, a cause comes before what follows from it.
+// report notes why a part does not serve, and makes that the status of the service if the part is the worst so far.
+// Among parts of equal standing, the weight puts a cause before its effects: first a part that waits for a person, then
+// a part that a person has started, and last a part that only waits for another.
 func (d *decision) report(p *part, why Reason, standing Standing, detail string) {
 	d.plan.Why[p.Key] = why
 	weight := 2
@@ -42,7 +44,7 @@ func (d *decision) report(p *part, why Reason, standing Standing, detail string)
 		weight = 1
 	case d.awaitsPerson(p):
 		weight = 4
-	case d.onTrial(p):
+	case d.staysForRepair(p):
 		weight = 3
 	}
 	s := &d.plan.Status
@@ -51,7 +53,7 @@ func (d *decision) report(p *part, why Reason, standing Standing, detail string)
 		s.Standing = standing
 		s.Detail = detail
 		s.AwaitsPerson = d.awaitsPerson(p)
-		s.Partial = broken(p) && !d.attended()
+		s.Partial = broken(p) && !d.personIsAtWork()
 	}
 }
 
@@ -61,7 +63,7 @@ func (d *decision) tellHold(p *part) {
 	case hold == WasEdited:
 		d.report(p, hold, Failing, "its files were changed while it was down, perhaps by a restore; it "+waitsFor(p))
 	case hold == JobFailed && p.State == Ended:
-		d.tell(p, hold, Failing, waitsForUp+", and has "+p.Words)
+		d.tell(p, hold, Failing, waitsForUp+", and has "+p.StateText)
 	case hold == JobFailed:
 		d.report(p, hold, Failing, "a migration has not finished; after a repair or restore of the data, it "+waitsForUp)
 	case hold == Packages || d.handsOver(p):
@@ -70,7 +72,7 @@ func (d *decision) tellHold(p *part) {
 		d.tell(p, hold, Starting, "was stopped, and "+waitsForSystemctl)
 	case p.State == Absent && !p.note.LeftOut:
 		d.tell(p, hold, Starting, "was removed, and "+waitsForUp)
-	case p.note.history.begun && !d.outdated(p):
+	case p.note.restarts.started && !d.outdated(p):
 		d.tell(p, hold, Starting, "was stopped, and "+service.WaitsFor+"docker start`")
 	default:
 		d.tell(p, hold, Starting, waitsForUp)
@@ -78,23 +80,23 @@ func (d *decision) tellHold(p *part) {
 }
 
 func (d *decision) tellTrouble(p *part) {
-	h := p.note.history
-	detail := h.cause
-	if h.trouble == Failing && d.onTrial(p) {
+	rs := p.note.restarts
+	detail := rs.cause
+	if rs.endStanding == Failing && d.staysForRepair(p) {
 		detail += "; it was started by hand, so it stays on this device for your repair"
 	}
-	d.report(p, Crashed, max(h.trouble, Starting), detail)
+	d.report(p, Crashed, max(rs.endStanding, Starting), detail)
 }
 
-// underway is for a part that starts or ends.
+// underway reports a part that is starting or ending.
 func (d *decision) underway(p *part) {
 	d.plan.Changing = d.plan.Changing || !p.State.hung()
-	switch h := p.note.history; {
-	case h.trouble == Failing:
+	switch rs := p.note.restarts; {
+	case rs.endStanding == Failing:
 		d.tellTrouble(p)
-	case h.periodic:
-	case p.State.Active() && p.Words != "":
-		d.tell(p, Underway, Starting, p.Words)
+	case rs.periodic:
+	case p.State.Active() && p.StateText != "":
+		d.tell(p, Underway, Starting, p.StateText)
 	default:
 		d.tell(p, Underway, Starting, "starts")
 	}

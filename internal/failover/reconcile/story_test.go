@@ -42,13 +42,13 @@ func remains(state State) program { return func(int, time.Duration) State { retu
 // story is one run of a service with the part "app". Each action ends within a tick.
 type story struct {
 	app      program
-	settings Part    // of app; a person starts it if it is Loose
-	db       program // of a unit beside it, or nil
+	settings Part    // These are the settings of app. A person starts it if it is Loose.
+	db       program // This is the program of a unit beside app, or nil.
 	lasts    time.Duration
 
 	waits, retried, empty bool
-	answers               time.Duration    // it has a --check unless this is 0, and that passes until then
-	packages, refuses     [2]time.Duration // between these times, apt works, or app cannot be started
+	answers               time.Duration    // The service's --check passes until this time. With 0, it has no check.
+	packages, refuses     [2]time.Duration // Between these times apt is at work, or app cannot be started.
 }
 
 type actor struct {
@@ -87,7 +87,7 @@ func (s story) cast() (all []*actor) {
 	app := &actor{Part: s.settings, program: s.app}
 	app.Key = "app"
 	app.Name = "app"
-	app.Words = "ended"
+	app.StateText = "ended"
 	if app.State = Stopped; !app.Unit {
 		app.State = Created
 		app.Container = "c"
@@ -105,10 +105,10 @@ func (s story) play() (actions, standings string, plan Plan) {
 	cast := s.cast()
 	plan.Memory = Memory{ThisBoot: ThisBoot{Stage: Open, Retried: s.retried}, Notes: map[string]Note{}}
 	for _, a := range cast {
-		plan.Memory.Notes[a.Key] = Note{LastStart: LastStart{Explained: true}}
+		plan.Memory.Notes[a.Key] = Note{LastStart: LastStart{StopExplained: true}}
 	}
 	var did []string
-	f := Facts{Role: Holding, Token: 1, Waits: s.waits, HasProcess: !s.empty, HasCheck: s.answers != 0}
+	f := Facts{Role: Holding, Token: 1, OnStopWait: s.waits, HasProcess: !s.empty, HasCheck: s.answers != 0}
 	for at := time.Duration(0); at <= s.lasts && plan.End == nil; at += tick {
 		f.Now = time.Hour + at
 		f.PackagesChanging = between(at, s.packages)

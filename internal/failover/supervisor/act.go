@@ -22,14 +22,14 @@ func (d *device) follow(ctx context.Context, r round) (again bool) {
 	if d.project != nil {
 		again = d.fenceLoose(ctx, r)
 	}
-	if r.Recount || r.Memory.Turn == 0 {
+	if r.ResetEdits || r.Memory.HolderToken == 0 {
 		d.dropCensus()
 	}
-	waits := d.run == nil && r.Memory.Turn != 0
+	waits := d.run == nil && r.Memory.HolderToken != 0
 	if waits && d.census == nil {
 		d.takeCensus(ctx)
 	}
-	for _, p := range r.Fallen {
+	for _, p := range r.JustFailed {
 		failure := p.Sentence()
 		if r.Why[p.Key] == reconcile.JobFailed {
 			failure = r.Status.Detail
@@ -51,7 +51,7 @@ func (d *device) announce(ctx context.Context, before, now *round) {
 		d.replan.Wake()
 		d.reinspect.Wake()
 	}
-	if before.Memory.Turn != 0 && now.Memory.Turn == 0 { // a standby needs all devices
+	if before.Memory.HolderToken != 0 && now.Memory.HolderToken == 0 { // a standby needs all devices
 		d.reinspect.Wake()
 	}
 	if now.Ready { // new listeners would only delay a failover
@@ -93,9 +93,9 @@ func (s *supervisor) act(ctx context.Context, a reconcile.Action) error {
 		return s.check(ctx)
 	case reconcile.Confine:
 		return s.confine(ctx, a.Why)
-	case reconcile.Complete:
+	case reconcile.MakeMissing:
 		return s.project.Load().Complete(ctx, a.Images)
-	case reconcile.Renew:
+	case reconcile.Recreate:
 		return s.project.Load().Renew(ctx)
 	case reconcile.Upgrade:
 		return s.project.upgrade(ctx)

@@ -66,7 +66,7 @@ func (p *project) adopt(ctx context.Context) {
 	if failover.Changes.Held() {
 		return // the command may write the same files
 	}
-	next, resolved, err := p.Load().Reread(ctx, made, p.keeper.latest.Load().Memory.Making)
+	next, resolved, err := p.Load().Reread(ctx, made, p.reconciler.latest.Load().Memory.Making)
 	switch {
 	case ctx.Err() != nil:
 		return
@@ -90,7 +90,7 @@ func (p *project) adopt(ctx context.Context) {
 func (p *project) followAdd() {
 	if next, changed, _ := p.Load().Reload(); changed { // after an error, the next inspection tries again
 		p.Store(next)
-		p.keeper.changed.Wake()
+		p.reconciler.changed.Wake()
 	}
 }
 
@@ -135,7 +135,7 @@ func (p *project) accept(ctx context.Context, next *compose.Project, resolved []
 	}
 	before := p.Load().Spec().ComposeSum
 	sum := next.Spec().ComposeSum
-	defer p.keeper.changed.Wake() // there may be new parts
+	defer p.reconciler.changed.Wake() // there may be new parts
 	if sum != before {
 		p.Store(next.WithSum(before))
 		err := redefine(ctx, p.agent, p.name, func(spec *service.Spec) bool {

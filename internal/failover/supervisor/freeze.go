@@ -95,7 +95,7 @@ func (r *run) Pause() error {
 	if err := r.applyFreeze(); err != nil {
 		return fmt.Errorf("freeze the service: %w", err)
 	}
-	r.keeper.changed.Wake()
+	r.reconciler.changed.Wake()
 	go r.tendPause(r.freezing.pause)
 	return nil
 }
@@ -116,7 +116,7 @@ func (r *run) endPause() {
 	if f := &r.freezing; f.pause != nil {
 		f.endPause()
 		f.pause = nil
-		r.keeper.changed.Wake()
+		r.reconciler.changed.Wake()
 	}
 }
 

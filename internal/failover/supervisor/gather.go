@@ -22,7 +22,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
-// device is the real surroundings of a keeper. Only the keeper's goroutine uses its own fields.
+// device is the real surroundings of a reconciler. Only the reconciler's goroutine uses its own fields.
 type device struct {
 	*supervisor
 	file     memory.File
@@ -51,22 +51,22 @@ func (d *device) gather(ctx context.Context, f *reconcile.Facts, m *reconcile.Me
 	d.run = d.current.Load()
 	begins := d.run != nil && d.run != last
 	if begins || d.ending.Load() {
-		f.Edited = d.edited(ctx)
+		f.DataEdited = d.edited(ctx)
 	}
 	if begins && d.onChosenData != nil {
-		f.Chosen = d.onChosenData()
+		f.DataChosen = d.onChosenData()
 	}
 	f.Healthy = d.reporter.State() == api.ServiceRunning
-	f.Settled = d.data == nil || d.data.Settled(time.Now().Add(m.RolledBack-uptime()))
+	f.RollbackReplicated = d.data == nil || d.data.Settled(time.Now().Add(m.RolledBack-uptime()))
 	for _, u := range d.units {
 		f.Commands = append(f.Commands, u.Commands(ctx)...)
 	}
 	if d.project != nil {
 		f.Commands = append(f.Commands, d.project.listener.Commands()...)
-		f.Mixed = m.Unfinished && d.project.Load().Mixed()
+		f.PartlyApplied = m.Unfinished && d.project.Load().Mixed()
 	}
 	f.Boot = d.boot
-	f.Added = d.added
+	f.AddRequest = d.added
 	if !d.recalled {
 		d.recall(ctx, *f, m)
 	}
@@ -79,7 +79,7 @@ func uptime() time.Duration { return time.Duration(held.Now()) * time.Millisecon
 
 // look adds the facts that any goroutine may find. r is nil between two runs.
 func (s *supervisor) look(ctx context.Context, f *reconcile.Facts, m reconcile.Memory, r *run) {
-	f.Parts, f.OneOffs = s.parts(ctx, m)
+	f.Parts, f.ComposeRuns = s.parts(ctx, m)
 	f.HasProcess = !s.slice.Empty()
 	f.PackagesChanging = len(s.units) > 0 && dpkg.Changing()
 	f.Successor = s.successor.Load()
@@ -87,12 +87,12 @@ func (s *supervisor) look(ctx context.Context, f *reconcile.Facts, m reconcile.M
 
 	known := s.facts()
 	spec := cmp.Or(known.spec(), &known.accepted)
-	f.Waits = spec.OnStop == api.OnStopWait
+	f.OnStopWait = spec.OnStop == api.OnStopWait
 	f.HasData = len(service.Folders(known.accepted)) > 0
 	f.HasCheck = known.accepted.Check != ""
 	f.Meant = spec.Meant
 	if known.order != nil && known.order.Spec != nil {
-		f.Cluster = &reconcile.Cluster{Order: spec.Restarts, Halted: spec.Stopped, Record: reconcile.Record{Floors: spec.Images, Unfinished: spec.Unfinished}}
+		f.Cluster = &reconcile.Cluster{StartRequests: spec.Restarts, Halted: spec.Stopped, Record: reconcile.Record{Floors: spec.Images, Unfinished: spec.Unfinished}}
 		f.Cluster.Returns = failover.Returns(*spec, known.order.Device)
 	}
 	f.Role = reconcile.Down
@@ -107,17 +107,17 @@ func (s *supervisor) look(ctx context.Context, f *reconcile.Facts, m reconcile.M
 }
 
 // parts has each unit follow the ones before it. The containers are made after the last one.
-func (w *workload) parts(ctx context.Context, m reconcile.Memory) (parts []reconcile.Part, oneOffs []reconcile.OneOff) {
+func (w *workload) parts(ctx context.Context, m reconcile.Memory) (parts []reconcile.Part, composeRuns []reconcile.ComposeRun) {
 	var earlier []reconcile.Need
 	tiesMatter := len(w.units) > 1 && w.current.Load() != nil
 	for _, u := range w.units {
 		look := u.Look
-		if m.Notes[u.Name].Explained {
+		if m.Notes[u.Name].StopExplained {
 			look = u.Glance
 		}
 		part := look(ctx)
 		if tiesMatter && !part.State.Active() {
-			part.Pulls, part.Takes = u.Ties(ctx)
+			part.PullsIn, part.RestartsAlong = u.Ties(ctx)
 		}
 		part.Needs = slices.Clone(earlier)
 		parts = append(parts, part)
@@ -126,8 +126,8 @@ func (w *workload) parts(ctx context.Context, m reconcile.Memory) (parts []recon
 	if w.project == nil {
 		return parts, nil
 	}
-	containers, oneOffs := w.project.Load().Look(ctx, m.Notes)
-	return append(parts, containers...), oneOffs
+	containers, composeRuns := w.project.Load().Look(ctx, m.Notes)
+	return append(parts, containers...), composeRuns
 }
 
 // recall is repeated until systemd and dockerd answer, if there are only the files of an earlier release.
@@ -148,7 +148,7 @@ func (d *device) recall(ctx context.Context, f reconcile.Facts, m *reconcile.Mem
 	case d.added == "" && ranWellLast(d.name): // early releases keep no record of the last holder
 		turn = 1
 	}
-	f.Parts, f.OneOffs = d.parts(ctx, reconcile.Memory{})
+	f.Parts, f.ComposeRuns = d.parts(ctx, reconcile.Memory{})
 	*m = d.file.Inherit(f, turn, order)
 	d.recalled = !unanswered(f.Parts)
 }
@@ -167,7 +167,7 @@ func (d *device) store(m reconcile.Memory) error {
 // edited ends the census.
 func (d *device) edited(ctx context.Context) bool {
 	// For units it only matters after a stop, and a look at all files would delay each return.
-	matters := d.project != nil || len(d.keeper.latest.Load().Memory.Held()) > 0
+	matters := d.project != nil || len(d.reconciler.latest.Load().Memory.Held()) > 0
 	defer d.dropCensus()
 	if d.census == nil || !matters {
 		return false

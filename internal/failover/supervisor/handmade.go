@@ -42,7 +42,7 @@ func (d *device) fenceLoose(ctx context.Context, r round) (refused bool) {
 		}
 	case reconcile.Down, reconcile.Preparing:
 		_ = d.slice.Annex(nil) // the guard would kill what a person starts in those groups
-		if r.Memory.Turn == 0 {
+		if r.Memory.HolderToken == 0 {
 			made = nil // they are being stopped
 		}
 		d.freezeContainers(made)

@@ -27,11 +27,11 @@ func (p *project) handOut(ctx context.Context, _ string, _ []byte) ([]byte, erro
 	if sum, err := compose.Sum(spec); err != nil || sum != spec.ComposeSum || new(variablesWatch).changed(ctx, spec) {
 		return nil, fmt.Errorf("its files were changed, and the change is not in use; first type there: sudo edgeraft service add %s", p.name)
 	}
-	decided := p.keeper.refresh(ctx)
+	decided := p.reconciler.refresh(ctx)
 	if decided.Unfit != nil {
 		return nil, decided.Unfit
 	}
-	images, err := current.NamedImages(ctx, decided.Kept)
+	images, err := current.NamedImages(ctx, decided.KeptImages)
 	if err != nil {
 		return nil, err
 	}

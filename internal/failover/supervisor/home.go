@@ -87,7 +87,7 @@ func (s *supervisor) stay(ctx context.Context, changed string) {
 
 // noteArrivals ends the way home of a service that runs here.
 func (s *supervisor) noteArrivals(ctx context.Context) {
-	s.keeper.await(ctx, func(decided *round) bool {
+	s.reconciler.await(ctx, func(decided *round) bool {
 		order := s.order.Load()
 		defined := order != nil && order.Spec != nil
 		if !defined || decided.facts.Role != reconcile.Holding {

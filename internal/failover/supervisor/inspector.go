@@ -97,7 +97,7 @@ func (i *inspector) inspect(ctx context.Context) (settled bool) {
 		i.held = holds
 		i.changedRole = time.Now()
 	}
-	decided := i.keeper.refresh(ctx)
+	decided := i.reconciler.refresh(ctx)
 	if i.project != nil && (i.held || i.stopped()) {
 		_ = i.project.Load().GiveSpareNames(ctx) // the next inspection repeats it, and reports a silent dockerd
 		i.project.adopt(ctx)
@@ -248,7 +248,7 @@ func (i *inspector) warnings(ctx context.Context) (all []api.ServiceWarning) {
 	if i.runsDocker() {
 		all = append(all, api.ServiceWarning{Cause: api.CauseEscapes, Text: systemd.ErrEscapes.Error()})
 	}
-	for _, key := range i.keeper.latest.Load().Unhealthy {
+	for _, key := range i.reconciler.latest.Load().Unhealthy {
 		all = append(all, api.ServiceWarning{
 			Cause: api.CauseNeverHealthy, Subject: key, Next: "sudo edgeraft service logs " + i.name,
 			Text: "the container " + key + " has failed its own health check ever since its start, and runs on",

@@ -31,7 +31,7 @@ func superseded(set api.DataSet) bool {
 }
 
 // ranLast reports whether the last run was on this device. Unlike heldLast, it is false in the middle of a takeover.
-func (s *supervisor) ranLast() bool { return s.keeper.latest.Load().Memory.Turn != 0 }
+func (s *supervisor) ranLast() bool { return s.reconciler.latest.Load().Memory.HolderToken != 0 }
 
 // followLock is called with each order. With replicated folders the lock alone tells nothing, because a standby gives it
 // back unused if this device has newer data.
@@ -65,7 +65,7 @@ func claimedByOther(set api.DataSet) bool {
 // noteSuccessor takes the token under which another device has taken the service.
 func (s *supervisor) noteSuccessor(token uint64) {
 	if s.successor.Swap(token) != token {
-		s.keeper.changed.Wake()
+		s.reconciler.changed.Wake()
 	}
 }
 

@@ -57,7 +57,7 @@ func TestOnlyALaterHolderEndsTheTurnOfADevice(t *testing.T) {
 		"late news of an earlier one": {holder: "attic", token: 6, ranLast: true},
 		"another device has taken it": {holder: "attic", token: 8},
 	} {
-		s := &supervisor{workload: &workload{keeper: newKeeper()}}
+		s := &supervisor{workload: &workload{reconciler: newReconciler()}}
 		s.followLock(api.ServiceOrder{Device: "kitchen", Holder: c.holder, Token: c.token})
 		if got := keepsTurn(s); got != c.ranLast {
 			t.Errorf("%s: %t", what, got)
@@ -81,7 +81,7 @@ func TestStandbyThatGivesTheLockBackHasNotTakenOver(t *testing.T) {
 			t.Errorf("%s: %t", what, got)
 		}
 	}
-	s := &supervisor{workload: &workload{keeper: newKeeper()}, data: struct{ replicated }{}}
+	s := &supervisor{workload: &workload{reconciler: newReconciler()}, data: struct{ replicated }{}}
 	s.followLock(api.ServiceOrder{Device: "kitchen", Holder: "attic", Token: 8})
 	if !keepsTurn(s) {
 		t.Error("the lock alone has ended its turn")
@@ -90,5 +90,5 @@ func TestStandbyThatGivesTheLockBackHasNotTakenOver(t *testing.T) {
 
 // keepsTurn is for a device that has last run the service under the token 7.
 func keepsTurn(s *supervisor) bool {
-	return reconcile.Decide(reconcile.Facts{Successor: s.successor.Load()}, reconcile.Memory{Turn: 7}).Memory.Turn != 0
+	return reconcile.Decide(reconcile.Facts{Successor: s.successor.Load()}, reconcile.Memory{HolderToken: 7}).Memory.HolderToken != 0
 }

@@ -9,14 +9,14 @@ import (
 )
 
 // These functions tell the replica what a person has done to the program. They ask systemd and dockerd themselves,
-// because a script may stop the program, change the folders and start it again before the next look of the keeper.
+// because a script may stop the program, change the folders and start it again before the next look of the reconciler.
 
-// foresee returns the plan that the keeper is about to make. The keeper itself may be waiting for the replica.
+// foresee returns the plan that the reconciler is about to make. The reconciler itself may be waiting for the replica.
 func (s *supervisor) foresee() round {
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
-	last := s.keeper.latest.Load()
-	f := reconcile.Facts{Boot: last.facts.Boot, Added: last.facts.Added}
+	last := s.reconciler.latest.Load()
+	f := reconcile.Facts{Boot: last.facts.Boot, AddRequest: last.facts.AddRequest}
 	s.look(ctx, &f, last.Memory, s.current.Load())
 	return round{Plan: reconcile.Decide(f, last.Memory), facts: f}
 }
@@ -28,7 +28,7 @@ func (s *supervisor) AwaitsPerson() bool {
 	}
 	// Without an answer and without a process, a missing folder must not move the service.
 	next := s.foresee()
-	return next.Attended || unanswered(next.facts.Parts)
+	return next.AwaitsPerson || unanswered(next.facts.Parts)
 }
 
 // CutShort implements replication.Program.
@@ -40,7 +40,7 @@ func (s *supervisor) StoppedToMove() bool {
 		return false
 	}
 	next := s.foresee()
-	stopped := len(next.Memory.Held()) > 0 && !next.Attended
+	stopped := len(next.Memory.Held()) > 0 && !next.AwaitsPerson
 	if next.End != nil && next.End.Final {
 		return true
 	}

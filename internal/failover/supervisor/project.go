@@ -23,11 +23,11 @@ type project struct {
 	name string // of the service
 
 	// Only a supervisor sets these. The command that ends a service needs none.
-	agent    *client.Client
-	order    func() *api.ServiceOrder
-	pinned   func() bool // to this device
-	heldLast func() bool
-	keeper   *keeper
+	agent      *client.Client
+	order      func() *api.ServiceOrder
+	pinned     func() bool // to this device
+	heldLast   func() bool
+	reconciler *reconciler
 
 	// adopting is held during an adoption, and guards the next three fields.
 	adopting sync.Mutex
@@ -57,7 +57,7 @@ func (p *project) Watch(ctx context.Context, changed func()) {
 }
 
 func (p *project) Inspect(ctx context.Context, files *conffile.Reader) (failover.Inspection, error) {
-	return p.Load().Inspect(ctx, files, p.keeper.latest.Load().Kept)
+	return p.Load().Inspect(ctx, files, p.reconciler.latest.Load().KeptImages)
 }
 
 func (p *project) Logs(ctx context.Context, lines int) ([]byte, error) {

@@ -48,7 +48,7 @@ func (i *inspector) projectWarnings(ctx context.Context, f facts) (all []api.Ser
 	if f.holds {
 		apply = compose.CommandLine(spec, "up -d") + "   (if that changes nothing: " + accept + ")"
 	}
-	decided := i.keeper.latest.Load()
+	decided := i.reconciler.latest.Load()
 	frozen := decided.Early && len(i.frozenEarly()) > 0
 	overdue := f.spec() == nil || uptime()-decided.Memory.EarlySince > warnAfter
 	sum, err := compose.Sum(spec)
@@ -79,7 +79,7 @@ func (i *inspector) projectWarnings(ctx context.Context, f facts) (all []api.Ser
 		})
 	}
 	if err := decided.failures[reconcile.Publish]; err != nil && !errors.Is(err, reconcile.ErrStandby) {
-		if !slices.Equal(decided.Memory.Floors, decided.Memory.Agreed) {
+		if !slices.Equal(decided.Memory.Floors, decided.Memory.ClusterFloors) {
 			all = append(all, api.ServiceWarning{
 				Cause: api.CauseImagesUnsent, Text: "the standbys do not know which images use the data, and might start older ones: " + err.Error(),
 			})
@@ -121,11 +121,11 @@ func acceptKeys(keys compose.Keys, add string) string {
 // stopWarnings tells where a stop would not be honoured. down is true if this device is the last holder, and a program has
 // ended there. At other times dockerd tells of each stop, so a kernel without fanotify needs no person.
 func (w *workload) stopWarnings(down bool) (all []api.ServiceWarning) {
-	switch decided := w.keeper.latest.Load(); {
+	switch decided := w.reconciler.latest.Load(); {
 	case w.project == nil: // a boot starts units in any case
 		return nil
-	case decided.unstored == nil || decided.Memory.Turn == 0:
-	case decided.Attended:
+	case decided.unstored == nil || decided.Memory.HolderToken == 0:
+	case decided.AwaitsPerson:
 		all = append(all, api.ServiceWarning{
 			Cause: api.CauseStopUnsaved,
 			Text:  "a reboot may start what you have stopped: " + decided.unstored.Error(),

@@ -25,8 +25,8 @@ func loadMemory(t *testing.T, root failover.Root, path string) reconcile.Memory 
 		t.Fatal(err)
 	}
 	expectWholeFile(t, &m, root.Path(path))
-	if request, err := file.LastRequest(); err != nil || request == "" || request != m.Added {
-		t.Errorf("the last request is %q, and the memory has %q: %v", request, m.Added, err)
+	if request, err := file.LastRequest(); err != nil || request == "" || request != m.AddRequest {
+		t.Errorf("the last request is %q, and the memory has %q: %v", request, m.AddRequest, err)
 	}
 	return m
 }
@@ -35,7 +35,7 @@ func TestMemoryOfReleaseOpensWhole(t *testing.T) {
 	t.Run("holder", func(t *testing.T) {
 		root, _ := releasedShop(t, lab.SixthRelease, "holder")
 		m := loadMemory(t, root, memoryInRun)
-		if m.Turn == 0 || m.Stage != reconcile.Open || len(m.Floors) != 3 || !slices.Equal(m.Agreed, m.Floors) {
+		if m.HolderToken == 0 || m.Stage != reconcile.Open || len(m.Floors) != 3 || !slices.Equal(m.ClusterFloors, m.Floors) {
 			t.Errorf("the memory lacks the run or its floors: %+v", m)
 		}
 		if m.Notes["app"].Hold != reconcile.WasStopped || !m.Notes["db"].Live || !m.Notes["seed"].Done {
@@ -48,7 +48,7 @@ func TestMemoryOfReleaseOpensWhole(t *testing.T) {
 	t.Run("standby", func(t *testing.T) {
 		root, _ := releasedShop(t, lab.SixthRelease, "standby")
 		m := loadMemory(t, root, memoryOnCard)
-		if m.Turn != 0 || len(m.Held()) > 0 {
+		if m.HolderToken != 0 || len(m.Held()) > 0 {
 			t.Errorf("the standby remembers a run: %+v", m)
 		}
 	})
@@ -61,7 +61,7 @@ func TestMemoryOfReleaseStartsOnlyWhatRan(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := loadMemory(t, root, memoryOnCard)
-	f := reconcile.Facts{Boot: "next", Token: m.Turn + 1, Added: m.Added, HasData: true, Cluster: &reconcile.Cluster{Record: m.Record}}
+	f := reconcile.Facts{Boot: "next", Token: m.HolderToken + 1, AddRequest: m.AddRequest, HasData: true, Cluster: &reconcile.Cluster{Record: m.Record}}
 	for name, work := range map[string]reconcile.Work{"app": reconcile.Serves, "db": reconcile.Serves, "seed": reconcile.Finishes} {
 		n := m.Notes[name]
 		f.Parts = append(f.Parts, reconcile.Part{

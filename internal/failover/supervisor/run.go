@@ -137,9 +137,9 @@ func (r *run) open() error {
 	return r.tellGuard()
 }
 
-// serve opens the gate, behind which the keeper starts the parts.
+// serve opens the gate, behind which the reconciler starts the parts.
 func (r *run) serve(ctx context.Context) {
-	r.keeper.await(ctx, func(decided *round) bool { return decided.Ready })
+	r.reconciler.await(ctx, func(decided *round) bool { return decided.Ready })
 	if ctx.Err() != nil {
 		return
 	}
@@ -153,7 +153,7 @@ func (r *run) serve(ctx context.Context) {
 func (r *run) watch(ctx context.Context) {
 	var told runner.Progress
 	steady := sync.OnceFunc(func() { r.setSteady(true) })
-	r.keeper.await(ctx, func(decided *round) bool {
+	r.reconciler.await(ctx, func(decided *round) bool {
 		if decided.facts.Role != reconcile.Holding || decided.End != nil {
 			return false
 		}
@@ -206,7 +206,7 @@ func (r *run) end(alive context.Context, why reconcile.Ending) {
 		time.Sleep(time.Second)
 	}
 	r.current.Store(nil)
-	r.keeper.changed.Wake()
+	r.reconciler.changed.Wake()
 	if r.project != nil { // no container of a person is left behind
 		r.settle((*round).atRest)
 	}
@@ -216,7 +216,7 @@ func (r *run) end(alive context.Context, why reconcile.Ending) {
 func (r *run) settle(enough func(*round) bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), clearTimeout)
 	defer cancel()
-	r.keeper.await(ctx, enough)
+	r.reconciler.await(ctx, enough)
 }
 
 // stopResource reports a unit that is slow to stop. A unit without a stop timeout may never end, and only a

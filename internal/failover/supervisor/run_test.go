@@ -51,7 +51,7 @@ func (f *fakeResource) call(what string, then reconcile.State) {
 	if passable := f.rig.gate.Passable(); passable == (what == "stop") {
 		f.rig.t.Errorf("at the %s of %s, the gate is passable: %t", what, f.Name, passable)
 	}
-	if !f.rig.stored.Notes[f.Key].Explained {
+	if !f.rig.stored.Notes[f.Key].StopExplained {
 		f.rig.t.Errorf("the %s of %s comes before its record", what, f.Name)
 	}
 	if then.Active() {
@@ -65,7 +65,7 @@ func (f *fakeResource) Stop(context.Context) error {
 }
 
 func newRig(t *testing.T) *rig {
-	r := &rig{t: t, began: time.Now(), workload: &workload{gate: fence.Gate(t.TempDir()), slice: fence.Slice(t.TempDir()), keeper: newKeeper()}}
+	r := &rig{t: t, began: time.Now(), workload: &workload{gate: fence.Gate(t.TempDir()), slice: fence.Slice(t.TempDir()), reconciler: newReconciler()}}
 	r.db = &fakeResource{rig: r, Part: reconcile.Part{Key: "db", Name: "db", Unit: true, State: reconcile.Stopped}}
 	r.app = &fakeResource{rig: r, Part: reconcile.Part{Key: "app", Name: "app", Unit: true, State: reconcile.Stopped}}
 	r.app.Needs = []reconcile.Need{{Name: "db", Optional: true}}
@@ -74,10 +74,10 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
-// keptRig also runs the keeper.
-func keptRig(t *testing.T, waits bool) *rig {
+// reconcilingRig also runs the reconciler.
+func reconcilingRig(t *testing.T, waits bool) *rig {
 	r := newRig(t)
-	go r.keeper.run(t.Context(), &fakeDevice{rig: r, waits: waits})
+	go r.reconciler.run(t.Context(), &fakeDevice{rig: r, waits: waits})
 	return r
 }
 
@@ -91,7 +91,7 @@ func (d *fakeDevice) gather(_ context.Context, f *reconcile.Facts, _ *reconcile.
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	f.Now = time.Minute + time.Since(d.began)
-	f.Waits = d.waits
+	f.OnStopWait = d.waits
 	f.Parts = []reconcile.Part{d.db.Part, d.app.Part}
 	if d.run = d.current.Load(); d.run != nil {
 		f.Role = d.run.role()
@@ -165,7 +165,7 @@ func (r *rig) after(d time.Duration, change func()) {
 	r.mu.Lock()
 	change()
 	r.mu.Unlock()
-	r.keeper.changed.Wake()
+	r.reconciler.changed.Wake()
 	<-time.After(d)
 	synctest.Wait()
 }
@@ -185,7 +185,7 @@ var isUp = runner.Progress{Up: true}
 
 func TestRunRestartsOnlyThePartThatEnded(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
-		r := keptRig(t, false)
+		r := reconcilingRig(t, false)
 		p, wait := r.start()
 		r.expect("start db, start app", isUp)
 		r.after(time.Minute, func() { r.app.State = reconcile.Ended })
@@ -200,9 +200,9 @@ func TestRunRestartsOnlyThePartThatEnded(t *testing.T) {
 
 func TestStopOutlastsARunButTheEndOfThatRunDoesNot(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
-		r := keptRig(t, true)
+		r := reconcilingRig(t, true)
 		p, wait := r.start()
-		r.app.State = reconcile.Stopped // the keeper has not looked yet
+		r.app.State = reconcile.Stopped // the reconciler has not looked yet
 		p.Signal(syscall.SIGTERM)
 		wait()
 		r.expect("start db, start app, stop app, stop db", isUp)
@@ -215,13 +215,13 @@ func TestStopOutlastsARunButTheEndOfThatRunDoesNot(t *testing.T) {
 
 func TestEndOfARunCancelsAStart(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
-		r := keptRig(t, false)
+		r := reconcilingRig(t, false)
 		r.db.hangs = true
 		p, wait := r.start()
 		p.Signal(syscall.SIGTERM)
 		wait()
 		r.expect("start db, stop app, stop db", runner.Progress{Detail: "db starts"})
-		if !r.keeper.refresh(t.Context()).atRest() {
+		if !r.reconciler.refresh(t.Context()).atRest() {
 			t.Error("the start goes on")
 		}
 	})
@@ -236,7 +236,7 @@ func TestEndOfARun(t *testing.T) {
 		"the lease ends":        {func(r *rig, p runner.Process) { r.app.State = reconcile.Ended; p.Allow(0) }, runner.Exit{}},
 	} {
 		testenv.Bubble(t, func(t *testing.T) {
-			r := keptRig(t, false)
+			r := reconcilingRig(t, false)
 			p, wait := r.start()
 			r.expect("start db, start app", isUp)
 			r.after(0, func() { c.change(r, p) })
@@ -249,7 +249,7 @@ func TestEndOfARun(t *testing.T) {
 
 func TestNoPauseWhileAPartStarts(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
-		r := keptRig(t, false)
+		r := reconcilingRig(t, false)
 		p, wait := r.start()
 		for state, want := range map[reconcile.State]bool{reconcile.Up: true, reconcile.Changing: false, reconcile.Ended: true} {
 			r.after(0, func() { r.app.State = state })

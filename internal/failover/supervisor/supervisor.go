@@ -78,7 +78,7 @@ func newSupervisor(w *workload) *supervisor {
 		w.project.order = s.order.Load
 		w.project.pinned = func() bool { return s.facts().pinned != nil }
 		w.project.heldLast = s.heldLast
-		w.project.keeper = w.keeper
+		w.project.reconciler = w.reconciler
 	}
 	return s
 }
@@ -99,11 +99,11 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	s.resumeAlone(survivor != nil)
 
 	defer s.thawEarly()
-	stopKeeper, err := s.startKeeper()
+	stopReconciler, err := s.startReconciler()
 	if err != nil {
 		return err
 	}
-	defer stopKeeper()
+	defer stopReconciler()
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -153,8 +153,8 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	return nil
 }
 
-// startKeeper starts what must outlast the last run, during whose end a person may still type a command.
-func (s *supervisor) startKeeper() (stop func(), err error) {
+// startReconciler starts what must outlast the last run, during whose end a person may still type a command.
+func (s *supervisor) startReconciler() (stop func(), err error) {
 	world, err := newDevice(s)
 	if err != nil {
 		return nil, err
@@ -164,16 +164,16 @@ func (s *supervisor) startKeeper() (stop func(), err error) {
 	for _, r := range s.resources {
 		tasks.Go(func() {
 			r.Watch(ctx, func() {
-				s.keeper.changed.Wake()
+				s.reconciler.changed.Wake()
 				s.reinspect.Wake()
 			})
 		})
 	}
-	tasks.Go(func() { s.keeper.run(ctx, world) })
+	tasks.Go(func() { s.reconciler.run(ctx, world) })
 	return func() {
 		s.ending.Store(true)
 		time.AfterFunc(exitTime, cancel)
-		s.keeper.refresh(ctx)
+		s.reconciler.refresh(ctx)
 		cancel()
 		tasks.Wait()
 	}, nil
@@ -206,7 +206,7 @@ func (s *supervisor) followOrders(ctx context.Context) {
 			tag = order.Tag
 			s.followLock(order)
 			s.order.Store(&order)
-			s.keeper.changed.Wake()
+			s.reconciler.changed.Wake()
 			s.reporter.RenewNow()
 			s.renote.Wake()
 			s.reinspect.Wake()
@@ -218,7 +218,7 @@ func (s *supervisor) followOrders(ctx context.Context) {
 func (s *supervisor) facts() facts {
 	f := facts{accepted: s.acceptedSpec(), order: s.order.Load(), holds: s.reporter.Holds(), problem: s.readiness().problem, pinned: s.pin.spec()}
 	if s.project != nil {
-		decided := s.keeper.latest.Load()
+		decided := s.reconciler.latest.Load()
 		f.older = s.project.withCure(decided.Unfit)
 		f.byHand = decided.Early
 	}

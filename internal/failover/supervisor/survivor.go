@@ -64,8 +64,8 @@ func (w *workload) adopt(record *survivorRecord) (*runner.Survivor, error) {
 	return &runner.Survivor{Process: r, Lock: record.Lock, KillAt: r.until}, nil
 }
 
-// guardKeeper runs the guard of a service.
-type guardKeeper struct {
+// guardRunner runs the guard of a service.
+type guardRunner struct {
 	name    string
 	manager *systemd.Manager
 
@@ -76,7 +76,7 @@ type guardKeeper struct {
 }
 
 // keep runs a guard for as long as this process lives.
-func (g *guardKeeper) keep() {
+func (g *guardRunner) keep() {
 	for {
 		cmd := &exec.Cmd{Path: "/proc/self/exe", Args: []string{"edgeraft", commandGuard, g.name}, Env: []string{"GOMAXPROCS=1"}, Stderr: os.Stderr}
 		_, err := cmd.StdinPipe() // its end tells the guard of this process's end
@@ -94,9 +94,9 @@ func (g *guardKeeper) keep() {
 }
 
 // detach makes the present guard and all later ones outlast this process.
-func (g *guardKeeper) detach() { g.change(func() { g.wanted = true }) }
+func (g *guardRunner) detach() { g.change(func() { g.wanted = true }) }
 
-func (g *guardKeeper) change(do func()) {
+func (g *guardRunner) change(do func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if do(); !g.wanted || g.pid == 0 || g.pid == g.detached {

@@ -64,7 +64,7 @@ func (s *supervisor) rests(ctx context.Context) bool {
 	if !s.ranLast() {
 		return false
 	}
-	r := s.keeper.refresh(ctx)
+	r := s.reconciler.refresh(ctx)
 	return r.Resting && !r.Early
 }
 

@@ -20,7 +20,7 @@ type workload struct {
 	packets  packets
 	ungated  error // why the slice has no packet gate
 
-	guard guardKeeper
+	guard guardRunner
 	// competesAs is the definition with which this device competes for the lock.
 	competesAs atomic.Pointer[service.Spec]
 
@@ -31,7 +31,7 @@ type workload struct {
 	quotes   quotes
 	toldStay sync.Once // that the service stays on a full disk
 
-	keeper *keeper
+	reconciler *reconciler
 	// onChosenData reports whether the run begins on a state that a person has chosen. It is nil without replicated folders.
 	onChosenData func() bool
 
@@ -52,7 +52,7 @@ func openWorkload(name string) (*workload, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &workload{accepted: accepted, gate: fence.GateOf(name), slice: slice, keeper: newKeeper()}
+	w := &workload{accepted: accepted, gate: fence.GateOf(name), slice: slice, reconciler: newReconciler()}
 	w.packets.gate, w.ungated = silence.OpenGate(string(slice))
 	manager := new(systemd.Manager)
 	w.guard.name = name

@@ -161,11 +161,11 @@ func (u *Unit) Look(ctx context.Context) reconcile.Part {
 	part := reconcile.Part{Key: u.Name, Name: u.Name, Unit: true}
 	seen, err := u.observeSteady(ctx)
 	if err != nil {
-		part.Words = err.Error()
+		part.StateText = err.Error()
 		return part
 	}
 	part.Start = seen.invocation
-	part.State, part.Words = seen.phase()
+	part.State, part.StateText = seen.phase()
 	if part.State == reconcile.Stopping && u.stops.Load() > 0 {
 		part.State = reconcile.Changing
 	}
@@ -184,10 +184,10 @@ func (u *Unit) Glance(ctx context.Context) reconcile.Part {
 	if _, marked := markOf(u.Name).read(); marked || !unloaded {
 		return u.Look(ctx)
 	}
-	return reconcile.Part{Key: u.Name, Name: u.Name, Unit: true, State: reconcile.Stopped, Words: "was stopped"}
+	return reconcile.Part{Key: u.Name, Name: u.Name, Unit: true, State: reconcile.Stopped, StateText: "was stopped"}
 }
 
-// Ties returns reconcile.Part.Pulls and Takes. That takes several calls for each unit on the way.
+// Ties returns reconcile.Part.PullsIn and RestartsAlong. That takes several calls for each unit on the way.
 func (u *Unit) Ties(ctx context.Context) (pulls, takes []string) {
 	return u.Manager.reach(ctx, u.Name, startsWith...)[1:], u.Manager.reach(ctx, u.Name, stopsWith...)[1:]
 }

@@ -55,8 +55,8 @@ func TestConditionOfAUnit(t *testing.T) {
 		fake.processes = c.processes
 		maps.Copy(fake.properties, c.settings)
 		u := &Unit{Manager: m, Name: "a.service"}
-		if got := u.Look(t.Context()); got.State != c.want || !strings.Contains(got.Words, c.detail) {
-			t.Errorf("%s: phase %d, %q; want %d, %q", what, got.State, got.Words, c.want, c.detail)
+		if got := u.Look(t.Context()); got.State != c.want || !strings.Contains(got.StateText, c.detail) {
+			t.Errorf("%s: phase %d, %q; want %d, %q", what, got.State, got.StateText, c.want, c.detail)
 		}
 		if idle := u.Idle(t.Context()); idle != (c.want == reconcile.Idle) {
 			t.Errorf("%s: idle is %t", what, idle)
@@ -87,7 +87,7 @@ func TestStopByEdgeraftIsNoWishOfAPerson(t *testing.T) {
 	expect := func(when string, want reconcile.State) {
 		t.Helper()
 		if got := bridge.Look(t.Context()); got.State != want {
-			t.Errorf("%s: %s", when, got.Words)
+			t.Errorf("%s: %s", when, got.StateText)
 		}
 	}
 	if err := (&Unit{Manager: m, Name: "broker.service"}).Stop(t.Context()); err != nil {
@@ -184,10 +184,10 @@ func TestGlanceLoadsOnlyAMarkedUnit(t *testing.T) {
 	}
 	u := &Unit{Manager: m, Name: "a.service"}
 	if got := u.Glance(t.Context()); got.State != reconcile.Stopped || loads > 0 {
-		t.Errorf("the unit %s, and was loaded %d times", got.Words, loads)
+		t.Errorf("the unit %s, and was loaded %d times", got.StateText, loads)
 	}
 	markOf(u.Name).set("00")
 	if got := u.Glance(t.Context()); got.State != reconcile.Interrupted {
-		t.Errorf("the marked unit %s", got.Words)
+		t.Errorf("the marked unit %s", got.StateText)
 	}
 }

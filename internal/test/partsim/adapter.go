@@ -28,7 +28,7 @@ func (s *supervisor) gather() reconcile.Facts {
 	}
 	f := reconcile.Facts{
 		Now: s.now - s.bootedAt, Boot: strconv.Itoa(s.boots), Role: s.role, Token: s.token, Successor: s.successor,
-		Cluster: s.cluster, Added: strconv.Itoa(s.addition), Waits: w.Waits, HasData: true, Results: s.results, Edited: s.edits,
+		Cluster: s.cluster, AddRequest: strconv.Itoa(s.addition), OnStopWait: w.Waits, HasData: true, Results: s.results, DataEdited: s.edits,
 		HasProcess: slices.ContainsFunc(s.slots, (*slot).runs), HasCheck: w.Check,
 	}
 	if s.role != reconcile.Down && s.outranked() {
@@ -36,14 +36,14 @@ func (s *supervisor) gather() reconcile.Facts {
 	}
 	f.Healthy = s.reported == api.ServiceRunning && (!w.Check || s.passes())
 	f.PackagesChanging = s.upgrading
-	if f.Chosen = s.chosen && s.preparing; f.Chosen {
+	if f.DataChosen = s.chosen && s.preparing; f.DataChosen {
 		s.chosen = false
 		w.judge.imported()
 	}
 	f.Meant = w.cluster.meant
-	f.Mixed = slices.ContainsFunc(s.slots, func(p *slot) bool { return p.exists() && p.settings != s.acceptedSettings })
+	f.PartlyApplied = slices.ContainsFunc(s.slots, func(p *slot) bool { return p.exists() && p.settings != s.acceptedSettings })
 	f.Barred = s.barred
-	f.Settled = !w.cluster.cut && f.Now >= s.plan.Memory.RolledBack+copyTime
+	f.RollbackReplicated = !w.cluster.cut && f.Now >= s.plan.Memory.RolledBack+copyTime
 	if s.edits {
 		s.edited = false
 	}
@@ -58,7 +58,7 @@ func (s *supervisor) gather() reconcile.Facts {
 	}
 	s.commands = slices.DeleteFunc(s.commands, func(c *reconcile.Command) bool { return !c.AtWork })
 	for _, o := range s.oneOffs {
-		f.OneOffs = append(f.OneOffs, *o)
+		f.ComposeRuns = append(f.ComposeRuns, *o)
 	}
 	f.Parts = make([]reconcile.Part, len(s.slots))
 	for i, p := range s.slots {
@@ -70,7 +70,7 @@ func (s *supervisor) gather() reconcile.Facts {
 }
 
 func (s *supervisor) describe(p *slot) reconcile.Part {
-	f := reconcile.Part{Key: p.Name, Name: p.Name, Unit: s.setup.Units, Needs: p.DependsOn, Words: "is unknown"}
+	f := reconcile.Part{Key: p.Name, Name: p.Name, Unit: s.setup.Units, Needs: p.DependsOn, StateText: "is unknown"}
 	f.Policy = reconcile.Policy{Restarts: p.Restart != "", Always: p.Restart != "", AtBoot: p.Restart == "always"}
 	if p.Job {
 		f.Work = reconcile.Awaited
@@ -83,14 +83,14 @@ func (s *supervisor) describe(p *slot) reconcile.Part {
 		return f
 	}
 	f.State = p.state
-	f.Words = stateNames[p.state]
+	f.StateText = stateNames[p.state]
 	f.Exit = p.exit
 	if p.start != 0 {
 		f.Start = strconv.Itoa(p.start)
 	}
 	if f.Unit {
-		f.Pulls = slices.DeleteFunc(s.setup.withNeeds(p.Name), func(name string) bool { return name == p.Name })
-		f.Takes = s.setup.withBound(p.Name)[1:]
+		f.PullsIn = slices.DeleteFunc(s.setup.withNeeds(p.Name), func(name string) bool { return name == p.Name })
+		f.RestartsAlong = s.setup.withBound(p.Name)[1:]
 		for _, earlier := range s.slots[:slices.Index(s.slots, p)] {
 			f.Needs = append(f.Needs, reconcile.Need{Name: earlier.Name, Optional: true})
 		}
@@ -100,7 +100,7 @@ func (s *supervisor) describe(p *slot) reconcile.Part {
 	f.Signalled = p.signalled
 	for _, other := range s.slots {
 		if other.Network == p.Name {
-			f.Takes = append(f.Takes, other.Name)
+			f.RestartsAlong = append(f.RestartsAlong, other.Name)
 		}
 	}
 	f.Tagged = s.tagged(p, s.accepted).fact(p.Name)
@@ -130,9 +130,9 @@ func (s *supervisor) opsOf(a reconcile.Action) []op {
 		s.w.judge.checkStart(s.device, s.slot(nameOf(a.Parts[0])))
 		s.w.judge.checkNetwork(s.device, a)
 		return s.startOps(a)
-	case reconcile.Renew, reconcile.Upgrade:
+	case reconcile.Recreate, reconcile.Upgrade:
 		s.w.judge.renews()
-	case reconcile.Complete:
+	case reconcile.MakeMissing:
 		s.w.judge.checkHooks(s.device)
 	case reconcile.Stop:
 		if s.setup.Units {
@@ -220,7 +220,7 @@ func (s *supervisor) makeContainer(p *slot, a reconcile.Action, planned image) e
 		if p.known {
 			settings = p.settings
 		}
-	case reconcile.Complete:
+	case reconcile.MakeMissing:
 		needed = listed && !p.exists()
 	default:
 		i = s.tagged(p, s.accepted)

@@ -40,7 +40,7 @@ func (j *judge) checkLoop(states States) {
 		ready := other.super.unfit() == nil && other.super.reported != api.ServiceFailing
 		return ready && !slices.ContainsFunc(other.slots, isBroken)
 	}
-	if j.commanded || d.super.plan.Attended {
+	if j.commanded || d.super.plan.AwaitsPerson {
 		return
 	}
 	lost := states.failing() && j.isLost(d)
@@ -124,7 +124,7 @@ func (j *judge) checkStart(d *device, s *slot) {
 func (j *judge) checkSettings(d *device, s *slot, verb reconcile.Verb) {
 	switch {
 	case d != j.w.home:
-	case verb >= reconcile.Renew && j.follows, s.overtaken:
+	case verb >= reconcile.Recreate && j.follows, s.overtaken:
 		j.use(reconfigured)
 	case !s.adopted:
 		j.use(disturbed)

@@ -222,7 +222,7 @@ func (h *host) composeUp(names []string) []op {
 }
 
 func (h *host) composeRun(names []string) []op {
-	o := &reconcile.OneOff{Container: strconv.Itoa(h.next()), Name: names[0], Runs: true}
+	o := &reconcile.ComposeRun{Container: strconv.Itoa(h.next()), Name: names[0], Runs: true}
 	end := h.now + jobTime
 	return append(h.each(names[:1], func(s *slot) {
 		o.Image = h.resolve(s).fact(s.Name)

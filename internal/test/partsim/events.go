@@ -199,7 +199,7 @@ func (w *world) serviceRestart() {
 	if w.cluster.Halted {
 		return
 	}
-	w.cluster.Order++
+	w.cluster.StartRequests++
 	failover.OrderStart(&w.cluster.way)
 	w.judge.overruleAbsences()
 	w.judge.startAll()

@@ -31,7 +31,7 @@ type host struct {
 	settings   int            // counts the edits of the files
 	tags       map[string]int // the version of each reference
 	images     map[string]bool
-	oneOffs    []*reconcile.OneOff
+	oneOffs    []*reconcile.ComposeRun
 
 	changed func()
 	started func(s *slot, i image, by actor)

@@ -112,7 +112,7 @@ func (j *judge) made(d *device, s *slot, verb reconcile.Verb) {
 	case !plain.exists():
 		j.plain.create(plain, s.image, true)
 		j.plain.images[s.image.id()] = true
-	case verb >= reconcile.Renew && j.follows:
+	case verb >= reconcile.Recreate && j.follows:
 		plain.image = s.image
 	}
 }

@@ -138,7 +138,7 @@ func (j *judge) checkHome() {
 	attended := slices.ContainsFunc(j.plain.slots, func(s *slot) bool { return !s.Job && !wanted(s) })
 	for _, a := range j.absences {
 		ready := a.device.super != nil && a.device.super.unfit() == nil
-		if ready && j.w.home.gate && !attended && !j.w.home.super.plan.Attended {
+		if ready && j.w.home.gate && !attended && !j.w.home.super.plan.AwaitsPerson {
 			j.w.fail("the service does not return after a reboot")
 		}
 	}

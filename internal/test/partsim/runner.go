@@ -41,12 +41,12 @@ func (s *supervisor) compete() {
 func (s *supervisor) newMachine(begin lease.Begin) {
 	s.machine = lease.New(lease.Config{Wait: lease.Forever, StopTimeout: 10_000, Restart: true, Data: true, SureKill: true})
 	s.tickAt = 0
-	s.order = s.w.cluster.Order
+	s.order = s.w.cluster.StartRequests
 	s.step(begin)
 }
 
 // outranked reports whether a restart has been ordered since the machine began.
-func (s *supervisor) outranked() bool { return s.cluster != nil && s.cluster.Order != s.order }
+func (s *supervisor) outranked() bool { return s.cluster != nil && s.cluster.StartRequests != s.order }
 
 // quit ends the supervisor in order.
 func (s *supervisor) quit() {
@@ -185,7 +185,7 @@ func (s *supervisor) unfit() error {
 		return nil
 	case s.lacksDevice():
 		return errNoDevice
-	case s.plan.Kept == nil && s.lacksTag():
+	case s.plan.KeptImages == nil && s.lacksTag():
 		return errNoImage
 	}
 	return s.plan.Unfit
@@ -193,7 +193,7 @@ func (s *supervisor) unfit() error {
 
 // lacksDevice lets the last holder run the parts that have their device files.
 func (s *supervisor) lacksDevice() bool {
-	if s.plan.Memory.Turn != 0 {
+	if s.plan.Memory.HolderToken != 0 {
 		return !slices.ContainsFunc(s.slots, func(p *slot) bool { return !p.unplugged })
 	}
 	return slices.ContainsFunc(s.slots, func(p *slot) bool { return p.unplugged })

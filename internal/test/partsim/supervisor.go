@@ -88,7 +88,7 @@ func (s *supervisor) wake() {
 
 func (s *supervisor) look() {
 	facts := s.gather()
-	edits := facts.Edited
+	edits := facts.DataEdited
 	if s.w.Hide != nil {
 		s.w.Hide(&facts)
 	}
@@ -98,10 +98,10 @@ func (s *supervisor) look() {
 	if s.stored = s.plan.Memory; !s.stored.SameAfterBoot(s.card) {
 		s.card = s.stored
 	}
-	if edits && !s.plan.Recount {
+	if edits && !s.plan.ResetEdits {
 		s.w.judge.foundEdit(s.device)
 	}
-	s.edited = s.edited && !s.plan.Recount
+	s.edited = s.edited && !s.plan.ResetEdits
 	s.w.owner.seen(s.device)
 	if next := s.plan.Next; next != 0 && next != before.Next {
 		s.after(s.bootedAt+next-s.now, func() {
@@ -192,7 +192,7 @@ func (s *supervisor) trace(f reconcile.Facts) {
 	for _, p := range f.Parts {
 		n := s.plan.Memory.Notes[p.Key]
 		line += fmt.Sprintf(" | %s%s %s %s/%s", p.Name, p.Image.Used.Version, stateNames[p.State], n.Hold, s.plan.Why[p.Key])
-		for i, set := range []bool{p.Loose, n.Asked, n.Done, n.Early, n.Rollback} {
+		for i, set := range []bool{p.Loose, n.StartRequested, n.Done, n.Early, n.Rollback} {
 			if set {
 				line += " " + []string{"loose", "asked", "done", "early", "rollback"}[i]
 			}

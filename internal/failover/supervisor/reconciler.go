@@ -26,7 +26,7 @@ const (
 // errDropped is the error of an action that has given way to a pause.
 var errDropped = errors.New("the service is paused")
 
-// surroundings has the I/O of a keeper. Only act is called beside the keeper's goroutine.
+// surroundings has the I/O of a reconciler. Only act is called beside the reconciler's goroutine.
 type surroundings interface {
 	// gather adds all other facts to the Busy and the Results. It may fill in the memory of an earlier supervisor.
 	gather(context.Context, *reconcile.Facts, *reconcile.Memory)
@@ -50,75 +50,75 @@ type round struct {
 // atRest reports whether no action is under way.
 func (r *round) atRest() bool { return len(r.facts.Busy)+len(r.Actions) == 0 }
 
-// keeper is the one goroutine that looks at the parts, decides, stores and acts. Events only wake it.
-type keeper struct {
+// reconciler is the one goroutine that looks at the parts, decides, stores and acts. Events only wake it.
+type reconciler struct {
 	changed  wakeup.Signal
 	requests chan chan *round
 	latest   atomic.Pointer[round]
 	tasks    []task
 }
 
-// task is an action that runs beside the keeper.
+// task is an action that runs beside the reconciler.
 type task struct {
 	reconcile.Action
 	cancel func()
 	result chan reconcile.Result
 }
 
-func newKeeper() *keeper {
-	k := &keeper{changed: wakeup.New(), requests: make(chan chan *round)}
+func newReconciler() *reconciler {
+	k := &reconciler{changed: wakeup.New(), requests: make(chan chan *round)}
 	k.latest.Store(&round{failures: map[reconcile.Verb]error{}, superseded: make(chan struct{})})
 	return k
 }
 
 // run returns after ctx and all actions have ended.
-func (k *keeper) run(ctx context.Context, world surroundings) {
+func (rc *reconciler) run(ctx context.Context, world surroundings) {
 	for answer := make(chan *round, 1); ctx.Err() == nil; {
-		last := k.latest.Load()
-		next := k.decide(ctx, world, last)
-		k.latest.Store(next)
+		last := rc.latest.Load()
+		next := rc.decide(ctx, world, last)
+		rc.latest.Store(next)
 		close(last.superseded)
 		world.announce(ctx, last, next)
 		answer <- next
 		answer = make(chan *round, 1)
 		select {
-		case answer = <-k.requests:
-		case <-k.changed:
+		case answer = <-rc.requests:
+		case <-rc.changed:
 		case <-next.timer():
 		case <-ctx.Done():
 		}
 	}
-	for _, t := range k.tasks {
+	for _, t := range rc.tasks {
 		<-t.result
 	}
 }
 
-func (k *keeper) decide(ctx context.Context, world surroundings, last *round) *round {
-	k.changed.Take()
+func (rc *reconciler) decide(ctx context.Context, world surroundings, last *round) *round {
+	rc.changed.Take()
 	r := &round{failures: maps.Clone(last.failures), superseded: make(chan struct{})}
-	k.collect(r)
+	rc.collect(r)
 	memory := last.Memory
 	world.gather(ctx, &r.facts, &memory)
 	r.Plan = reconcile.Decide(r.facts, memory)
 	r.unstored = world.store(r.Memory) // a full card stops no service
-	for _, t := range k.tasks {
+	for _, t := range rc.tasks {
 		if slices.ContainsFunc(r.Cancel, func(a reconcile.Action) bool { return reflect.DeepEqual(a, t.Action) }) {
 			t.cancel()
 		}
 	}
 	again := world.follow(ctx, *r)
 	for _, a := range r.Actions {
-		k.begin(ctx, world, a)
+		rc.begin(ctx, world, a)
 	}
 	if again {
-		return k.decide(ctx, world, r)
+		return rc.decide(ctx, world, r)
 	}
 	return r
 }
 
 // collect sorts the tasks into those that are busy and those that have ended.
-func (k *keeper) collect(r *round) {
-	k.tasks = slices.DeleteFunc(k.tasks, func(t task) bool {
+func (rc *reconciler) collect(r *round) {
+	rc.tasks = slices.DeleteFunc(rc.tasks, func(t task) bool {
 		select {
 		case result := <-t.result:
 			r.facts.Results = append(r.facts.Results, result)
@@ -131,12 +131,12 @@ func (k *keeper) collect(r *round) {
 	})
 }
 
-func (k *keeper) begin(ctx context.Context, world surroundings, a reconcile.Action) {
+func (rc *reconciler) begin(ctx context.Context, world surroundings, a reconcile.Action) {
 	ctx, cancel := context.WithCancel(ctx)
 	t := task{a, cancel, make(chan reconcile.Result, 1)}
-	k.tasks = append(k.tasks, t)
+	rc.tasks = append(rc.tasks, t)
 	go func() {
-		defer k.changed.Wake()
+		defer rc.changed.Wake()
 		defer cancel()
 		switch err := world.act(ctx, a); {
 		case err != nil && ctx.Err() != nil, errors.Is(err, errDropped), errors.Is(err, systemd.ErrOverruled):
@@ -151,7 +151,7 @@ func (k *keeper) begin(ctx context.Context, world surroundings, a reconcile.Acti
 func (r *round) timer() <-chan time.Time {
 	pause := lookEvery
 	switch {
-	case r.Changing && !r.Attended:
+	case r.Changing && !r.AwaitsPerson:
 		pause = lookSoon
 	case r.Status.Standing != reconcile.Serving, r.Memory.RolledBack != 0, r.facts.Role == reconcile.Paused:
 		pause = lookLater
@@ -168,22 +168,22 @@ func (r *round) timer() <-chan time.Time {
 }
 
 // refresh returns a round that has begun after the call, or the latest one if ctx ends first.
-func (k *keeper) refresh(ctx context.Context) *round {
+func (rc *reconciler) refresh(ctx context.Context) *round {
 	answer := make(chan *round, 1)
-	for requests := k.requests; ; requests = nil {
+	for requests := rc.requests; ; requests = nil {
 		select {
 		case requests <- answer:
 		case r := <-answer:
 			return r
 		case <-ctx.Done():
-			return k.latest.Load()
+			return rc.latest.Load()
 		}
 	}
 }
 
 // await shows new rounds to enough, until that returns true or ctx ends. It may skip some.
-func (k *keeper) await(ctx context.Context, enough func(*round) bool) {
-	for r := k.refresh(ctx); ctx.Err() == nil && !enough(r); r = k.latest.Load() {
+func (rc *reconciler) await(ctx context.Context, enough func(*round) bool) {
+	for r := rc.refresh(ctx); ctx.Err() == nil && !enough(r); r = rc.latest.Load() {
 		select {
 		case <-r.superseded:
 		case <-ctx.Done():
