@@ -9,14 +9,17 @@ import (
 // Action is an output of a Machine.
 type Action interface{ action() }
 
-// Term has the times until which the device may act for its lock.
+// Term has the times until which the device may act for its lock, unless a renewal extends them.
 type Term struct {
-	KillAt   raft.Time // the guard kills the program
-	Deadline raft.Time // the virtual IP expires
-	Freeze   bool      // the guard freezes the program in place of the kill
+	// KillAt is when the guard kills the program.
+	KillAt raft.Time
+	// Deadline is when the virtual IP expires.
+	Deadline raft.Time
+	// Freeze makes the guard freeze the program at KillAt, instead of killing it.
+	Freeze bool
 }
 
-// Commands, which need no answer.
+// These actions are commands, which need no answer.
 type (
 	// Hold says that the device has a lock. The driver sends a Beat at the given period, until Cancel.
 	Hold struct {
@@ -27,20 +30,21 @@ type (
 	Cancel struct{}
 	// Extend lets the program run longer, and keeps the virtual IP.
 	Extend struct{ Term }
-	// Silence comes before Terminate or Kill if the lease ends. What the program has not delivered at its end
-	// must never arrive. The driver may block in it for Patience.
+	// Silence comes before Terminate or Kill when the lease ends. It keeps the packets that the program has not
+	// delivered yet from arriving after another device has taken over. The driver may block in it for Patience.
 	Silence struct{ Patience raft.Time }
 	// Terminate sends SIGTERM to the program.
 	Terminate struct{}
 	// Kill makes the guard kill all processes of the program.
 	Kill struct{}
-	// KillUnguarded kills them without the guard, which has not answered.
+	// KillUnguarded kills the processes without the guard, which has not answered.
 	KillUnguarded struct{}
 	// Pause freezes the program.
 	Pause struct{}
 	// Resume gives the program its term and the virtual IP, and then thaws it. It comes after Watchdog.
 	Resume struct{ Term }
-	// Disconnect frees the peers of a paused program, because another device may start it soon.
+	// Disconnect resets the connections of a paused program. Another device may start the program soon, and some peers
+	// accept only one connection.
 	Disconnect struct{}
 	// DropAddress removes the virtual IP, if the device has it.
 	DropAddress struct{}
@@ -50,8 +54,8 @@ type (
 	StopSending struct{}
 	// Reserve keeps the lock for this device if the driver is about to be started again.
 	Reserve struct{}
-	// Watchdog makes the service manager kill the driver and the program at a time. 0 only shows that the
-	// driver is alive.
+	// Watchdog makes the service manager kill the driver and the program at a time, unless another Watchdog follows.
+	// The time 0 only shows that the driver is alive.
 	Watchdog struct{ At raft.Time }
 	// Report tells the agent the state of the program. Token is 0 without the lock.
 	Report struct {
@@ -79,15 +83,15 @@ type (
 	}
 )
 
-// Requests. Each gets one event as its answer.
+// These actions are requests. Each gets one event as its answer.
 type (
-	// Survey asks whether this device may take the lock. It may wait for the data for a time.
-	// Failed says that the program has failed on this device.
+	// Survey asks whether this device may take the lock. The driver may wait up to Wait for the data. Failed says that
+	// the program has failed on this device.
 	Survey struct {
 		Wait   raft.Time
 		Failed bool
 	}
-	// Acquire calls for the lock.
+	// Acquire calls for the lock. The agent may wait up to Wait for it.
 	Acquire struct {
 		Wait     raft.Time
 		Priority string
@@ -96,26 +100,28 @@ type (
 	// Renew asks whether the device still has the lock. It is concurrent.
 	Renew struct {
 		Timeout raft.Time
-		Late    bool // as in lock.Agent.RenewLate
+		// Late marks a renewal whose answer may come after the deadline. See lock.Agent.RenewLate.
+		Late bool
 	}
-	// Prepare puts the files and the data in place. Again says that they were so before, and Survivor that a
-	// paused program has them open. It is concurrent.
+	// Prepare puts the files and the data in place. It is concurrent. Again says that they were already in place under
+	// this token. Survivor says that a paused program has them open. Pinned says that a pin stands in for the cluster.
 	Prepare struct{ Again, Survivor, Pinned bool }
 	// Start gives the device the virtual IP, and starts the program.
 	Start struct {
 		Term
-		Pinned bool // it must also start without a network
+		// Pinned says that the program must also start without a network.
+		Pinned bool
 	}
 	// Assess asks whether another start on this device could succeed.
 	Assess struct{}
-	// Approach asks whether a device lacks so little of the data that the program may stop for a move to it.
+	// Approach asks whether a device lacks so little of the data that the program may stop for a move to that device.
 	Approach struct{ Device string }
-	// Save saves the files.
+	// Save stores the program's synced files in the cluster.
 	Save struct{}
-	// Send sends the last version of the data to the standbys. It is concurrent. Without Leased it must not
-	// wait for them.
+	// Send sends the last version of the data to the standbys. It is concurrent. Without Leased the driver must not
+	// wait for the standbys, because one of them may already have the lock.
 	Send struct{ Leased bool }
-	// Pin asks the cluster to pin the lock. A Timeout of 0 is none. It is concurrent.
+	// Pin asks the cluster to pin the lock. A Timeout of 0 sets no limit. It is concurrent.
 	Pin struct {
 		Token   uint64
 		Timeout raft.Time
@@ -126,7 +132,7 @@ type (
 	ForgetPin struct{}
 	// Unpin asks the cluster to remove the pin with a number. It is concurrent.
 	Unpin struct{ Number uint64 }
-	// Record tells all devices that a job has run for a time.
+	// Record tells all devices that a cron job has run, and how long it took.
 	Record struct{ Took raft.Time }
 	// Release frees the lock. Once says not to wait for an agent that is away.
 	Release struct {

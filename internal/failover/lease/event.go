@@ -11,26 +11,29 @@ type Event interface{ event() }
 
 // Reply is the outcome of a call of the agent.
 type Reply struct {
-	Err  error
-	Code string // of Err, such as api.CodeLockLost
+	Err error
+	// Code is the code of Err, such as api.CodeLockLost.
+	Code string
 }
 
 // Preference tells where a person wants the program to run.
 type Preference uint8
 
-// The preferences.
+// Anywhere means that no device is preferred. Here and Elsewhere say whether the preferred device is this one.
 const (
 	Anywhere Preference = iota
 	Here
 	Elsewhere
 )
 
-// Events that answer no request.
+// These events answer no request.
 type (
 	// Begin is the first event. A lock with the token 0 stands for none.
 	Begin struct {
-		Pinned api.Lock // its pin is stored on this device
-		// Survivor is the lock of a program that has outlasted an earlier driver, and KillAt that of its last Term.
+		// Pinned is the lock whose pin is stored on this device.
+		Pinned api.Lock
+		// Survivor is the lock of a program that has outlasted an earlier driver. KillAt is from that program's last
+		// Term.
 		Survivor api.Lock
 		KillAt   raft.Time
 	}
@@ -50,10 +53,12 @@ type (
 	FreezeFailed struct{ Err error }
 	// Progressed tells whether the program serves its clients.
 	Progressed struct {
-		Up      bool
-		Failing bool   // a part of it is in a crash loop
-		Detail  string // what it waits for
-		Why     reason.Reason
+		Up bool
+		// Failing says that a part of the program is in a crash loop.
+		Failing bool
+		// Detail says what the program waits for.
+		Detail string
+		Why    reason.Reason
 	}
 	// StopDelayed tells which part of the program is slow to stop, and what a person can do about it.
 	StopDelayed struct {
@@ -66,44 +71,61 @@ type (
 	Hung struct{ Err error }
 	// Exited says that no process of the program is left, and that none can start.
 	Exited struct {
-		Code  int
-		Err   error // the cause, if more is known than the code
-		Final bool  // a person has ended the run, so it must not start again
-		// Restarts counts the restarts of a part that have not helped, in the time Looped before the end.
+		Code int
+		// Err is the cause of the end, if more is known than the exit code.
+		Err error
+		// Final says that a person has ended the run, so the program must not start again.
+		Final bool
+		// Restarts counts the restarts of a part that have not helped. They took the time Looped, just before the end.
 		Restarts int
 		Looped   raft.Time
 	}
 )
 
-// Answers to requests.
+// These events answer requests.
 type (
 	// Surveyed answers Survey.
 	Surveyed struct {
-		Alone      api.Lock // that of a forced pin, under which the program starts without the cluster
-		Ineligible error    // why this device must not take the lock
-		NoData     error    // why its copy of the data does not allow that yet
-		DataID     string
-		Revision   string // changes when the program is repaired or upgraded
-		Recovered  bool   // the holder has sent Recovered; only known if Survey has Failed
-		Last       bool   // the other devices should go first
-		Fallback   bool   // the program has last worked on this device, and fails on another one
-		Preferred  Preference
-		PreferErr  error // the preferred device is not exactly one member
+		// Alone is the lock of a forced pin, under which the program starts without the cluster. Its token is 0 if
+		// there is no such pin.
+		Alone api.Lock
+		// Ineligible is the reason why this device must not take the lock, or nil.
+		Ineligible error
+		// NoData is the reason why this device's copy of the data does not allow it to take the lock yet, or nil.
+		NoData error
+		DataID string
+		// Revision changes when the program is repaired or upgraded.
+		Revision string
+		// Recovered says that the holder has sent the action Recovered. It is known only if the Survey had Failed.
+		Recovered bool
+		// Last says that the other devices should go first.
+		Last bool
+		// Fallback says that the program has last worked on this device, and fails on another one.
+		Fallback  bool
+		Preferred Preference
+		// PreferErr is set if the name of the preferred device does not match exactly one member.
+		PreferErr error
 	}
 	// Acquired answers Acquire.
 	Acquired struct {
 		Reply
-		Lock        api.Lock
-		Unreachable bool // the agent was not reached
+		Lock api.Lock
+		// Unreachable says that the agent was not reached.
+		Unreachable bool
 	}
 	// Renewed answers Renew.
 	Renewed struct {
 		Reply
-		Lock        api.Lock
-		Alone       bool  // a forced pin stands in, and the cluster was not asked
-		PinWanted   bool  // a person wants the lock pinned to this device
-		Freeze      bool  // the program may be frozen
-		DataFailure error // why the program cannot go on with the data of this device
+		Lock api.Lock
+		// Alone says that a forced pin stands in, and that the cluster was not asked. Any answer without Alone ends a
+		// forced pin.
+		Alone bool
+		// PinWanted says that a person wants the lock pinned to this device.
+		PinWanted bool
+		// Freeze says that the program may be frozen when its lease ends.
+		Freeze bool
+		// DataFailure is the reason why the program cannot go on with the data of this device, or nil.
+		DataFailure error
 	}
 	// Prepared answers Prepare.
 	Prepared struct {

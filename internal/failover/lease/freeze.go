@@ -9,37 +9,42 @@ import (
 // MaxPause is the time after which a frozen program is killed.
 const MaxPause = 15 * minute
 
-// freeze is what a hold knows about pauses of its program.
-type freeze struct {
-	allowed      bool // by the last renewal
-	disconnected bool // the action Disconnect was returned since then
+// freezeState is what is known under one token about pausing the program.
+type freezeState struct {
+	// allowed means that the program may be frozen. Each renewal sets it from its answer, and the loss of the lock
+	// clears it.
+	allowed bool
+	// disconnected means that the action Disconnect has been returned since the last renewal.
+	disconnected bool
 }
 
-// adopt continues a program that has outlasted its driver. It is paused until its lock is renewed, and its
-// data is replicated again.
-func (m *Machine) adopt(l api.Lock, killAt raft.Time) {
+// adoptSurvivor continues a program that has outlasted its driver. The program is paused until its lock is renewed, and
+// its data is replicated again.
+func (m *Machine) adoptSurvivor(l api.Lock, killAt raft.Time) {
 	m.enter(Running)
 	m.takeToken(l, 0)
+	// The tenure is rebuilt from the time of the last renewal, which lies the guard's share of a lease before killAt.
+	// renewedAt stays 0, so only a new renewal can thaw the program.
 	asked := killAt - min(killAt, m.lease().GuardAt())
-	m.hold.tenure = lock.NewTenure(asked, m.ttl()).Killable()
-	m.hold.tenure.Renewed(asked, asked)
-	m.hold.freeze.allowed = true
+	m.holding.tenure = lock.NewTenure(asked, m.ttl()).Killable()
+	m.holding.tenure.Renewed(asked, asked)
+	m.holding.freeze.allowed = true
 	m.run = run{began: m.now}
 	m.log("the service has outlasted its supervisor, and goes on")
 	m.freeze()
 	m.renew()
 }
 
-// patient reports whether the program may outlast its tenure, frozen.
-func (m *Machine) patient() bool {
-	return m.hold.freeze.allowed && !m.hold.leaving && (m.state == Running || m.state == Paused) && m.now < m.pauseEnd()
+// mayOutlastTenure reports whether the program may stay frozen beyond its tenure, instead of being killed.
+func (m *Machine) mayOutlastTenure() bool {
+	return m.holding.freeze.allowed && !m.holding.leaving && (m.state == Running || m.state == Paused) && m.now < m.pauseEnd()
 }
 
-func (m *Machine) pauseEnd() raft.Time { return m.hold.tenure.GuardAt() + MaxPause }
+func (m *Machine) pauseEnd() raft.Time { return m.holding.tenure.GuardAt() + MaxPause }
 
-// pause fences the program at the end of its lease.
+// pause fences the program at the end of its lease. It freezes the program if that is allowed, and otherwise kills it.
 func (m *Machine) pause() {
-	if !m.hold.freeze.allowed {
+	if !m.holding.freeze.allowed {
 		m.kill()
 		return
 	}
@@ -56,33 +61,37 @@ func (m *Machine) freeze() {
 	m.status("paused here")
 }
 
+// followPause thaws a paused program once it has a fresh lease and its data.
 func (m *Machine) followPause() {
 	switch {
-	case !m.fresh():
-		if m.phase() == lock.Over && !m.hold.freeze.disconnected {
-			m.hold.freeze.disconnected = true
+	case !m.leaseIsFresh():
+		// A short lease may end long before the tenure, and so brief a pause must not cost the program its connections.
+		if m.phase() == lock.Over && !m.holding.freeze.disconnected {
+			m.holding.freeze.disconnected = true
 			m.do(Disconnect{})
 		}
-	case m.hold.files == inPlace:
+	// Even a program that is to stop is thawed first, so that it can stop in an orderly way.
+	case m.holding.files == inPlace:
 		m.resume()
-	case m.hold.leaving:
+	case m.holding.leaving:
 		m.kill()
-	case m.hold.files == absent:
-		m.hold.files = fetching
-		m.ask(Prepare{Survivor: true, Pinned: m.pin.relied})
+	case m.holding.files == absent:
+		m.holding.files = fetching
+		m.ask(Prepare{Survivor: true, Pinned: m.pin.reliedOn})
 	}
 }
 
-// resume thaws the program after the watchdog has the new term. So a driver that hangs in between is killed
-// before it can thaw the program late.
+// resume thaws the program. Resume is added as a request, so that it follows the Watchdog of this step. A driver that
+// hangs between the two is then killed before it can thaw the program too late.
 func (m *Machine) resume() {
 	m.enter(Running)
 	m.log("the lease is renewed, and the service runs again")
 	m.status("runs here")
 	m.do(Check{On: m.run.up && m.cfg.Checked})
-	m.ask(Resume{m.grant()})
-	if m.hold.leaving {
-		m.due = m.now + 1 // the next step stops it
+	m.ask(Resume{m.issueTerm()})
+	if m.holding.leaving {
+		// The next step sends SIGTERM.
+		m.due = m.now + 1
 	}
 }
 

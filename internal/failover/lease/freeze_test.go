@@ -13,6 +13,7 @@ var (
 
 func paused(t *testing.T) *scene {
 	s := running(t, Config{Restart: true, Checked: true}).send(Beat{}, freezing)
+	// A program that may be frozen gets no SIGTERM at 60 % of the TTL, and is paused at 70 %.
 	s.pass(6999).is(Running).doesNo(Terminate{}, Silence{}, DropAddress{})
 	return s.pass(1).is(Paused).does(Pause{}, DropAddress{}, Check{On: false}, Disconnect{})
 }
@@ -24,6 +25,7 @@ func (s *scene) freezingTerm() Term {
 func TestPausedProgramThawsAfterAFreshRenewal(t *testing.T) {
 	s := paused(t).does(Report{State: api.ServicePaused, Detail: "it waits for the renewal of its lease", Token: 7})
 	s.pass(minute).send(Beat{}).does(late)
+	// This answer has taken 60 % of the TTL, and is too old for a thaw.
 	s.pass(6 * second).send(freezing).is(Paused)
 	s.send(Beat{}, freezing).is(Running).does(Check{On: true}, Watchdog{At: s.clock + 7500}, Resume{s.freezingTerm()})
 }
@@ -41,8 +43,9 @@ func TestRenewalBeforeThePauseCounts(t *testing.T) {
 
 func TestPausedProgramIsKilledWithoutAThaw(t *testing.T) {
 	for name, end := range map[string]func(*scene){
-		"the lock is lost":  func(s *scene) { s.send(Beat{}, Renewed{Reply: lost}) },
-		"a stop":            func(s *scene) { s.send(Stop{errTest}) },
+		"the lock is lost": func(s *scene) { s.send(Beat{}, Renewed{Reply: lost}) },
+		"a stop":           func(s *scene) { s.send(Stop{errTest}) },
+		// MaxPause counts from the guard's time, which is 500 ms after the pause has begun.
 		"too long":          func(s *scene) { s.pass(MaxPause + 500) },
 		"an earlier agent":  func(s *scene) { s.send(Beat{}, Renewed{Reply: Reply{errTest, api.CodeBadRequest}}) },
 		"the freeze failed": func(s *scene) { s.send(FreezeFailed{errTest}) },
@@ -79,6 +82,8 @@ func TestSurvivorWithoutItsDataStartsAnew(t *testing.T) {
 	s.send(Exited{}, fit).passRenewed(second).does(Prepare{})
 }
 
+// fast returns a running program with a short lease of 1,500 ms. It is renewed every 150 ms, paused after 1,050 ms (70
+// %), and frozen by the guard after 1,125 ms (75 %). Its virtual IP still goes by the TTL.
 func fast(t *testing.T) *scene {
 	short := boiler
 	short.LeaseMS = 1500

@@ -2,137 +2,149 @@ package lease
 
 import "errors"
 
-// handoverStep is what the state HandingOver waits for.
+// handoverStep is what the state HandingOver waits for. The steps come in this order.
 type handoverStep uint8
 
 const (
-	cancelling handoverStep = iota // the end of a Prepare
+	// The step cancelling waits for the end of a Prepare, because files that are half in place must not be saved.
+	cancelling handoverStep = iota
+	// The step saving waits for Saved.
 	saving
+	// The step sending waits for Sent. The lock is still renewed, so that no standby starts without the last changes.
 	sending
-	settling // the answers to the renewal and the pin
+	// The step settling waits for the open renewal and the open request about the pin. A pin that is being stored
+	// decides whether the lock may be released at all.
+	settling
 )
 
 // handover is the work between the end of the last process and the release of the lock.
 type handover struct {
-	step   handoverStep
-	result error // of the hold
-	// unleased: the data is sent without a lease.
+	step handoverStep
+	// result is the error with which this holding ends, or nil.
+	result error
+	// unleased means that the data is sent without a lease, so the driver does not wait for the standbys.
 	unleased bool
 }
 
+// handOver begins the state HandingOver. No process of the program may exist.
 func (m *Machine) handOver(result error) {
 	m.enter(HandingOver)
 	m.due = m.now + RetryAfter
-	m.hold.handover = handover{result: result}
-	m.hold.move.lookAt = 0
+	m.holding.handover = handover{result: result}
+	m.holding.move.lookAt = 0
 	m.do(DropAddress{})
-	if m.hold.files == fetching {
+	// Cancel also makes the open Prepare fail soon.
+	if m.holding.files == fetching {
 		m.endRenewals()
 	}
 }
 
 func (m *Machine) endRenewals() {
-	m.hold.renewal.ended = true
+	m.holding.renewal.ended = true
 	m.do(Cancel{})
 }
 
-// continueHandover takes the steps that wait for a condition, and not for one answer.
+// continueHandover takes the steps that wait for a condition, and not for one particular answer.
 func (m *Machine) continueHandover() {
-	switch h := &m.hold.handover; {
-	case h.step == cancelling && m.hold.files != fetching:
+	switch h := &m.holding.handover; {
+	case h.step == cancelling && m.holding.files != fetching:
 		h.step = saving
 		m.ask(Save{})
-	case h.step == sending && !h.unleased && !m.leased():
+	case h.step == sending && !h.unleased && !m.isStillExclusive():
 		h.unleased = true
 		m.do(StopSending{})
-	case h.step == settling && m.hold.renewal.step == noRenewal && m.pin.step == noPinStep:
+	case h.step == settling && m.holding.renewal.step == noRenewal && m.pin.step == noPinStep:
 		m.startRelease()
 	}
 }
 
-// leased reports whether no other device can have the lock. The program has ended, so the data may be sent for
-// the whole lease, and not only for the part in which the program may run. Otherwise a stall during a planned
-// move would cost the last changes. Under a forced pin, no standby is there to wait for.
-func (m *Machine) leased() bool {
-	return !m.pin.forced && !m.hold.renewal.ended && m.now < m.hold.renewal.leasedUntil
+// isStillExclusive reports whether no other device can have the lock yet. The program has ended, so the data may be
+// sent for the whole TTL, and not only for the part in which the program may run. Otherwise a stall during a planned
+// move would cost the last changes. Under a forced pin the result is false, because no standby is there to wait for.
+func (m *Machine) isStillExclusive() bool {
+	return !m.pin.forced && !m.holding.renewal.ended && m.now < m.holding.renewal.leasedUntil
 }
 
 func (m *Machine) saved(revision string) {
-	m.history.revision = revision
+	m.policy.revision = revision
 	if !m.cfg.Data {
 		m.settle()
 		return
 	}
-	m.hold.handover.step = sending
-	m.hold.handover.unleased = !m.leased()
-	m.ask(Send{Leased: m.leased()})
+	m.holding.handover.step = sending
+	m.holding.handover.unleased = !m.isStillExclusive()
+	m.ask(Send{Leased: m.isStillExclusive()})
 }
 
 func (m *Machine) sent() {
-	if m.hold.move.decided && m.hold.handover.unleased && !m.hold.renewal.ended {
+	if m.holding.move.decided && m.holding.handover.unleased && !m.holding.renewal.ended {
 		m.log("the lease has ended during the move, so the last changes may be only on this device")
 	}
 	m.settle()
 }
 
 func (m *Machine) settle() {
-	m.hold.handover.step = settling
+	m.holding.handover.step = settling
 	m.endRenewals()
 }
 
-// startRelease records the run of a job before the lock is free. Otherwise another device would repeat it.
+// startRelease records the run of a cron job before the lock is free. Otherwise another device would repeat the job.
 func (m *Machine) startRelease() {
 	m.enter(Releasing)
-	result := m.hold.handover.result
-	if m.hold.dataFailure != nil { // the program may have failed on that data
-		m.history.failures.lackedData = true
+	result := m.holding.handover.result
+	// The program may have failed only because of the data, so its failures end when the data is back.
+	if m.holding.dataFailure != nil {
+		m.policy.failures.lackedData = true
 	}
-	if !m.hold.yielded {
-		m.history.lost(m.now-m.hold.began, errors.Is(result, ErrMoved))
+	if !m.holding.yielded {
+		m.policy.lost(m.now-m.holding.began, errors.Is(result, ErrMoved))
 	}
 	if m.cfg.Job && result == nil && m.stopped == nil {
-		m.ask(Record{Took: m.now - m.hold.began})
+		m.ask(Record{Took: m.now - m.holding.began})
 		return
 	}
 	m.release(result)
 }
 
+// release frees the lock, unless it is pinned.
 func (m *Machine) release(result error) {
-	m.hold.handover.result = result
+	m.holding.handover.result = result
 	if result == nil && m.stopped != nil {
 		m.do(Reserve{})
 	}
 	if m.pin.isStored() || m.pin.forced {
 		m.log("the lock %s stays pinned to this device", m.cfg.Name)
-		m.endHold()
+		m.endHolding()
 		return
 	}
-	m.ask(Release{Token: m.hold.lock.Token})
+	m.ask(Release{Token: m.holding.lock.Token})
 }
 
 func (m *Machine) released(err error) {
+	// This is the answer to the repeated Release of an earlier token. See attempt.
 	if m.state == Waiting {
 		if err == nil {
-			m.history.unreleased = 0
+			m.policy.unreleased = 0
 		}
 		return
 	}
 	if err != nil {
 		m.log("the lock %s will be free after its TTL: %v", m.cfg.Name, err)
-		m.history.unreleased = m.hold.lock.Token
+		m.policy.unreleased = m.holding.lock.Token
 	}
-	m.endHold()
+	m.endHolding()
 }
 
-func (m *Machine) endHold() {
-	result := m.hold.handover.result
-	if m.hold.yielded && m.stopped == nil {
+// endHolding either waits for the lock again, or finishes.
+func (m *Machine) endHolding() {
+	result := m.holding.handover.result
+	if m.holding.yielded && m.stopped == nil {
 		m.resumeWaiting(result)
 		return
 	}
 	again := m.cfg.Restart || (m.cfg.Job && errors.Is(result, ErrLost))
-	if !again || m.stopped != nil || m.history.interrupted {
-		m.finish(m.hold.code, result)
+	if !again || m.stopped != nil || m.policy.endedByPerson {
+		m.finish(m.holding.code, result)
 		return
 	}
 	if result != nil {

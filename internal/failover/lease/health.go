@@ -11,35 +11,47 @@ import (
 const (
 	// CheckFailures is the number of failed health checks in a row after which the driver sends Hung.
 	CheckFailures = 3
-	// A program that fails has recovered when it has been healthy for twice as long as its last run, and for
-	// minRecovery.
+	// A program in a crash loop has recovered when it has been healthy for twice as long as its last run, and for at
+	// least minRecovery.
 	minRecovery = 3 * second
 )
 
-// run is the health of one run of the program.
+// run is the health of one run of the program. Its start resets it, and so does its end.
 type run struct {
-	began      raft.Time
-	up         bool
-	wasUp      bool // and has passed its check
-	partFails  bool
-	healthy    bool
-	wasHealthy bool          // since it last came up
-	unhealthy  int           // failed checks in a row, after one that passed
-	waitsFor   string        // why it is not healthy
-	why        reason.Reason // of waitsFor
-	stopDelay  StopDelayed   // why its stop takes long; it replaces any other detail
-	killedFor  error         // why the machine has killed it
-	recoverAt  raft.Time     // when its earlier failures cease to count
+	began raft.Time
+	// up means that the program serves its clients, by the last Progressed.
+	up bool
+	// wasUp means that the program has been up and healthy at some time in this run. A run without that counts like a
+	// failed start.
+	wasUp bool
+	// partFails means that a part of the program is in a crash loop, by the last Progressed.
+	partFails bool
+	// healthy means that the program is up, and that its last check has passed, if it has a check.
+	healthy bool
+	// wasHealthy means that a check has passed since the program last came up.
+	wasHealthy bool
+	// failedChecks counts the failed checks in a row after a check that has passed.
+	failedChecks int
+	// waitsFor says why the program is not healthy, and why has the code of that reason.
+	waitsFor string
+	why      reason.Reason
+	// stopDelay says why the stop takes long. It replaces any other detail in the report.
+	stopDelay StopDelayed
+	// killedFor is the reason why the machine has killed the program, or nil.
+	killedFor error
+	// recoverAt is when the earlier failures of the program cease to count, or 0.
+	recoverAt raft.Time
 }
 
-// progressed runs the health check while the program is up. A restart by the package manager must not count
-// as a hang.
+// progressed notes whether the program is up, and runs the health check only while it is. Otherwise a restart by the
+// package manager would count as a hang.
 func (m *Machine) progressed(p Progressed) {
-	// A part that waits for a person may do so for ever, so the program never counts as recovered.
+	// A program that waits for a person may never become healthy, and so would stay reported as failing. The report of
+	// the crash loop therefore ends here.
 	partRecovered := m.run.partFails && !p.Up
 	waits := partRecovered || p.Why.Cause == api.CauseAwaitsPerson
 	if waits && !p.Failing {
-		m.history.failures.failing = false
+		m.policy.failures.looping = false
 	}
 	m.run = run{began: m.run.began, wasUp: m.run.wasUp, killedFor: m.run.killedFor, up: p.Up, partFails: p.Failing, waitsFor: p.Detail, why: p.Why}
 	if m.state == Paused {
@@ -65,18 +77,18 @@ func (m *Machine) checked(err error) {
 		r.recoverAt = 0
 		r.waitsFor = "the health check fails: " + err.Error()
 		if r.wasHealthy {
-			r.unhealthy++
+			r.failedChecks++
 		}
 		return
 	}
-	if f := m.history.failures; f.failing && !r.healthy {
+	if f := m.policy.failures; f.looping && !r.healthy {
 		r.recoverAt = m.now + max(2*f.lastRun, minRecovery)
 	}
 	r.healthy = true
 	r.waitsFor = ""
 	r.wasUp = true
 	r.wasHealthy = true
-	r.unhealthy = 0
+	r.failedChecks = 0
 }
 
 func (m *Machine) hung(err error) {
@@ -87,7 +99,7 @@ func (m *Machine) hung(err error) {
 
 // report tells the agent of a change in the state of the program.
 func (m *Machine) report() {
-	r := m.condition()
+	r := m.currentReport()
 	if delay := m.run.stopDelay; delay.Detail != "" {
 		r.Detail = delay.Detail
 		r.Why = delay.Why
@@ -99,36 +111,39 @@ func (m *Machine) report() {
 	}
 }
 
-// noteRecovery tells the standbys that a cause of failures has gone, which they may have shared.
+// noteRecovery tells the standbys when the program runs again after it has failed. The cause may have been a shared
+// one, and a standby that has failed for it is then ready again.
 func (m *Machine) noteRecovery(r Report) {
 	switch {
 	case r.State == api.ServiceFailing:
-		m.hold.failed = true
-	case r.State == api.ServiceRunning && m.hold.failed:
-		m.hold.failed = false
+		m.holding.reportedFailing = true
+	case r.State == api.ServiceRunning && m.holding.reportedFailing:
+		m.holding.reportedFailing = false
 		m.do(Recovered{Token: r.Token})
 	}
 }
 
-func (m *Machine) condition() Report {
-	f := m.history.failures
-	token := m.hold.lock.Token
+// currentReport returns the state of the program. The first case that fits wins.
+func (m *Machine) currentReport() Report {
+	f := m.policy.failures
+	token := m.holding.lock.Token
 	switch {
 	case m.state == Waiting:
 		return f.orElse(Report{State: api.ProgramStandby})
-	case m.state == HandingOver && m.hold.handover.step == sending:
+	case m.state == HandingOver && m.holding.handover.step == sending:
 		return f.orElse(Report{api.ServiceStopping, "it sends the last changes of its data", token, reason.Reason{}})
 	case m.state >= HandingOver:
 		return m.reported
 	case m.state == Paused:
 		return Report{api.ServicePaused, "it waits for the renewal of its lease", token, reason.Reason{}}
-	case m.hold.leaving:
+	case m.holding.leaving:
 		return Report{api.ServiceStopping, m.run.waitsFor, token, m.run.why}
 	case m.run.partFails:
 		return Report{api.ServiceFailing, m.run.waitsFor, token, m.run.why}
-	case f.failing:
+	case f.looping:
 		return Report{api.ServiceFailing, f.last, token, f.why}
-	case m.run.unhealthy > 1:
+	// A single failed check raises no alarm.
+	case m.run.failedChecks > 1:
 		return Report{api.ServiceFailing, m.run.waitsFor, token, m.run.why}
 	case m.run.healthy:
 		return Report{api.ServiceRunning, "", token, reason.Reason{}}

@@ -17,7 +17,7 @@ const (
 	RetryAfter = second / 2
 )
 
-// Errors of Finish.
+// These errors can appear in Finish.
 var (
 	ErrNotAcquired = errors.New("the lock was not acquired")
 	ErrRanLately   = errors.New("it ran already")
@@ -34,11 +34,14 @@ type Config struct {
 	StopTimeout raft.Time
 	// Restart starts the program again after its end, and after a loss of the lock.
 	Restart bool
-	// Job says that the end of a run is recorded, and that a run is repeated if it lost the lock.
-	Job     bool
-	Checked bool // it has a health check
-	Data    bool // it has replicated folders
-	Pins    bool // the lock may be pinned
+	// Job marks a cron job. The end of its run is recorded, and a run that has lost the lock is repeated.
+	Job bool
+	// Checked says that the program has a health check.
+	Checked bool
+	// Data says that the program has replicated folders.
+	Data bool
+	// Pins says that the lock may be pinned.
+	Pins bool
 	// SureKill says that Kill cannot fail, so the watchdog need not back it up.
 	SureKill bool
 }
@@ -46,20 +49,20 @@ type Config struct {
 // State is the state of a Machine.
 type State uint8
 
-// The states. From Confirming to Releasing, the device has a token.
+// From Confirming to Releasing, the device has a token.
 const (
-	Waiting     State = iota // for the lock
-	Confirming               // waits for the first renewal
-	Preparing                // files and data are put in place
-	Starting                 // the virtual IP is added, and the program is started
-	Running                  // the program has been started
-	Paused                   // the program is frozen until a renewal succeeds
-	Backoff                  // the pause before a restart
-	Stopping                 // the program has got SIGTERM
-	Killing                  // the program has got SIGKILL
-	HandingOver              // files and data leave the device
-	Releasing                // the lock is freed
-	Done                     // Finish was returned
+	Waiting     State = iota // The device waits for the lock.
+	Confirming               // The device waits for the first renewal.
+	Preparing                // Files and data are put in place.
+	Starting                 // The virtual IP is added, and the program is started.
+	Running                  // The program has been started.
+	Paused                   // The program is frozen until a renewal succeeds.
+	Backoff                  // The program waits for its restart.
+	Stopping                 // The program has got SIGTERM.
+	Killing                  // The program has got SIGKILL.
+	HandingOver              // Files and data leave the device.
+	Releasing                // The lock is freed.
+	Done                     // Finish has been returned.
 )
 
 var stateNames = [...]string{
@@ -75,26 +78,31 @@ func (s State) hasProcess() bool { return s == Running || s == Paused || s == St
 type Machine struct {
 	cfg   Config
 	state State
-	due   raft.Time // when the present state times out, or 0
-	// stopped is the cause of the event Stop, or nil.
+	// due is when the present state times out, or 0. Entering a state clears it.
+	due raft.Time
+	// stopped is the cause of the event Stop, or nil. Nothing clears it.
 	stopped error
 
-	history history
-	pin     pin
-	wait    wait // in the state Waiting
-	hold    hold // from Confirming to Releasing
-	run     run  // from Running to the event Exited
+	policy restartPolicy
+	pin    pin
+	// wait is valid in the state Waiting.
+	wait wait
+	// holding is valid from Confirming to Releasing.
+	holding holding
+	// run is valid from Running until the event Exited.
+	run run
 
-	shown    bool // the service manager has got a status line
-	reported Report
+	// hasStatus means that the service manager has got a status line.
+	hasStatus bool
+	reported  Report
 
-	// The step under way.
+	// These fields belong to the step that is under way.
 	now                raft.Time
 	commands, requests []Action
 }
 
 // New returns a Machine in the state Waiting.
-func New(cfg Config) *Machine { return &Machine{cfg: cfg, history: newHistory()} }
+func New(cfg Config) *Machine { return &Machine{cfg: cfg, policy: newRestartPolicy()} }
 
 // State returns the present state.
 func (m *Machine) State() State { return m.state }
@@ -108,9 +116,10 @@ func (m *Machine) Step(now raft.Time, e Event) []Action {
 	m.commands = nil
 	m.requests = nil
 	m.handle(e)
+	// Every event also tells the time, so a late event still stops a program whose lease has ended.
 	if m.holds() {
 		m.followTenure()
-		m.expireHold()
+		m.expireTimers()
 	}
 	if m.passed(&m.due) {
 		m.timeOut()
@@ -118,6 +127,7 @@ func (m *Machine) Step(now raft.Time, e Event) []Action {
 	if m.state == HandingOver {
 		m.continueHandover()
 	}
+	// The watchdog and the report come last, because they follow from the state that the step has reached.
 	m.setWatchdog()
 	m.report()
 	return slices.Concat(m.commands, m.requests)
@@ -127,7 +137,7 @@ func (m *Machine) Step(now raft.Time, e Event) []Action {
 func (m *Machine) Next() raft.Time {
 	next := m.due
 	if m.holds() {
-		next = earliest(next, m.nextOfHold())
+		next = earliest(next, m.nextWhileHolding())
 	}
 	return next
 }
@@ -190,7 +200,7 @@ func (m *Machine) handle(e Event) {
 func (m *Machine) begin(e Begin) {
 	m.pin.stored = e.Pinned
 	if e.Survivor.Token != 0 {
-		m.adopt(e.Survivor, e.KillAt)
+		m.adoptSurvivor(e.Survivor, e.KillAt)
 		return
 	}
 	m.startWaiting()
@@ -209,7 +219,8 @@ func (m *Machine) timeOut() {
 	case Killing:
 		m.do(KillUnguarded{})
 	case HandingOver:
-		m.due = m.now + RetryAfter // each step resets the watchdog
+		// Each step resets the watchdog, so a long handover needs regular steps.
+		m.due = m.now + RetryAfter
 	}
 }
 
@@ -219,9 +230,10 @@ func (m *Machine) stop(cause error) {
 		m.stopWaiting()
 		return
 	}
-	m.hold.leaving = true
+	m.holding.leaving = true
 }
 
+// holds reports whether the device has a token, and has not begun to release it.
 func (m *Machine) holds() bool { return m.state >= Confirming && m.state <= HandingOver }
 
 func (m *Machine) enter(s State) {
@@ -237,13 +249,13 @@ func (m *Machine) finish(code int, err error) {
 // do adds a command to the step.
 func (m *Machine) do(a Action) { m.commands = append(m.commands, a) }
 
-// ask adds an action that may block, and thus follows all commands of the step.
+// ask adds an action that may block. Such actions follow all commands of the step, so that they delay no command.
 func (m *Machine) ask(a Action) { m.requests = append(m.requests, a) }
 
 func (m *Machine) log(format string, args ...any) { m.do(Log{fmt.Sprintf(format, args...)}) }
 
 func (m *Machine) status(format string, args ...any) {
-	m.shown = true
+	m.hasStatus = true
 	m.do(Status{fmt.Sprintf(format, args...)})
 }
 
@@ -256,7 +268,7 @@ func (m *Machine) passed(timer *raft.Time) bool {
 	return true
 }
 
-// earliest returns the first of some timers, or 0 if all are off.
+// earliest returns the earliest of some timers, or 0 if all are off.
 func earliest(timers ...raft.Time) (first raft.Time) {
 	for _, t := range timers {
 		if t != 0 && (first == 0 || t < first) {

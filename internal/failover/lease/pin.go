@@ -9,44 +9,55 @@ import (
 // starts alone. A person may have removed the pin by force while the device was off.
 const ResumeTTLs = 2
 
-// pinStep is the request about the pin that is open.
+// pinStep says which request about the pin is open. Only one is open at a time.
 type pinStep uint8
 
 const (
-	noPinStep  pinStep = iota
-	resuming           // asks whether the stored pin is still in force
-	discarding         // forgets it, because it is not
+	noPinStep pinStep = iota
+	// The step resuming asks the cluster whether the stored pin is still in force.
+	resuming
+	// The step discarding removes a stored pin that is no longer in force.
+	discarding
+	// The steps pinning and storing set a pin: first in the cluster, and then on the card.
 	pinning
 	storing
+	// The step forgetting removes from the card a pin on which the device relies.
 	forgetting
-	clearing // forgets before an unpin, because a failed store may still have reached the card
+	// The step clearing removes the pin from the card again before an unpin, because a store that has failed may still
+	// have reached the card.
+	clearing
 	unpinning
 )
 
-// pin is the owner's part in the protocol of pins, which package app/lock describes.
+// pin is the holder's side of the protocol of pins, which package app/lock describes.
 type pin struct {
-	step    pinStep
-	stored  api.Lock  // on the card; its token is 0 if there is none
-	relied  bool      // the pin stands in for renewals
-	forced  bool      // it rests on the word of a person, and the cluster does not know it
-	givenUp raft.Time // when it last ceased to do so
-	number  uint64    // of the pin to remove, in the step clearing
+	step pinStep
+	// stored is the lock whose pin is on the card. Its token is 0 if there is none.
+	stored api.Lock
+	// reliedOn means that the pin stands in for renewals. It is set only while the pin is stored or forced.
+	reliedOn bool
+	// forced means that the pin rests on the word of a person, and that the cluster does not know it.
+	forced bool
+	// reliedUntil is when the device last stopped relying on a stored pin.
+	reliedUntil raft.Time
+	// number is the number of the pin that the step clearing is about to remove.
+	number uint64
 }
 
 func (p *pin) isStored() bool { return p.stored.Token != 0 }
 
-// force follows the begin and the end of a forced pin.
+// force notes the beginning or the end of a forced pin.
 func (p *pin) force(on bool) {
 	if on != p.forced {
 		p.forced = on
-		p.relied = on || p.isStored()
+		p.reliedOn = on || p.isStored()
 	}
 }
 
 // ReliesOnPin reports whether the program may run without the cluster.
-func (m *Machine) ReliesOnPin() bool { return m.holds() && m.pin.relied }
+func (m *Machine) ReliesOnPin() bool { return m.holds() && m.pin.reliedOn }
 
-// pinLost reports whether the answer to Pin says that the pin is gone for good.
+// pinLost reports whether an answer says that the lock, and so its pin, is gone for good.
 func pinLost(r Reply) bool { return r.Code == api.CodeLockLost || r.Code == api.CodeRemoved }
 
 func (m *Machine) askPin(step pinStep, request Action) {
@@ -54,7 +65,7 @@ func (m *Machine) askPin(step pinStep, request Action) {
 	m.ask(request)
 }
 
-// resumePin asks the cluster about the stored pin, and starts without an answer in the end.
+// resumePin asks the cluster about the stored pin. If no answer comes until resumeEnd, the program starts without one.
 func (m *Machine) resumePin() {
 	end := m.resumeEnd()
 	if m.now >= end {
@@ -81,24 +92,27 @@ func (m *Machine) resumed(r Reply) {
 	}
 }
 
-// tendPin takes the next step after a renewal that the cluster has confirmed.
+// tendPin takes the next step towards the pin that a person wants, after a renewal that the cluster has confirmed.
 func (m *Machine) tendPin(e Renewed, asked raft.Time) {
 	switch p := &m.pin; {
 	case !m.cfg.Pins || p.step != noPinStep || m.state == HandingOver:
-	case e.PinWanted && !p.relied:
-		m.askPin(pinning, Pin{Token: m.hold.lock.Token})
-	case !e.PinWanted && p.relied:
+	case e.PinWanted && !p.reliedOn:
+		m.askPin(pinning, Pin{Token: m.holding.lock.Token})
+	case !e.PinWanted && p.reliedOn:
 		m.askPin(forgetting, ForgetPin{})
-	case !e.PinWanted && e.Lock.Pin != 0 && asked > p.givenUp:
+	// The unpin needs a renewal that was requested after the device stopped relying on the pin. Otherwise the lock
+	// could be revoked while the program still runs on a term that only the pin has given it.
+	case !e.PinWanted && e.Lock.Pin != 0 && asked > p.reliedUntil:
 		p.number = e.Lock.Pin
 		m.askPin(clearing, ForgetPin{})
 	}
 }
 
 func (m *Machine) pinned(r Reply) {
-	if m.hold.renewal.step == askingPin {
-		m.pin.relied = m.pin.relied && !pinLost(r)
-		m.renewalFailed(m.hold.renewal.failure)
+	// This is the answer to the Pin that a failed renewal has asked for. See renewed.
+	if m.holding.renewal.step == askingPin {
+		m.pin.reliedOn = m.pin.reliedOn && !pinLost(r)
+		m.renewalFailed(m.holding.renewal.failure)
 		return
 	}
 	step := m.pin.step
@@ -126,23 +140,23 @@ func (m *Machine) pinChanged(err error) {
 		p.stored = api.Lock{}
 		m.startWaiting()
 	case step == storing:
-		p.stored = m.hold.lock
-		p.relied = true
+		p.stored = m.holding.lock
+		p.reliedOn = true
 	case step == forgetting:
 		p.stored = api.Lock{}
-		p.relied = false
-		p.givenUp = m.now
+		p.reliedOn = false
+		p.reliedUntil = m.now
 	case step == clearing:
 		p.stored = api.Lock{}
-		if !m.hold.renewal.ended {
+		if !m.holding.renewal.ended {
 			m.askPin(unpinning, Unpin{Number: p.number})
 		}
 	}
 }
 
-// pinFailed leaves the next attempt to the next renewal.
+// pinFailed logs a failed request about the pin. The next renewal tries again.
 func (m *Machine) pinFailed(err error) {
-	if !m.hold.renewal.ended {
+	if !m.holding.renewal.ended {
 		m.log("the pin is not changed yet: %v", err)
 	}
 }

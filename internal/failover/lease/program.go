@@ -8,7 +8,7 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// The guard must kill the program within a twentieth of the lease.
+// The guard must kill the program within one part in guardShare of the lease. Otherwise the driver does it.
 const guardShare = 20
 
 // files is the state of the files and the data under one token.
@@ -20,31 +20,32 @@ const (
 	inPlace
 )
 
-// restart is what follows a failure of the program.
+// restart describes the failure of the program that has led to the state Backoff.
 type restart struct {
-	why   string
-	pause raft.Time
-	// result ends the hold if the program does not start here again. nil stands for endReason.
+	why     string
+	backoff raft.Time
+	// result is the error with which the holding ends if the program does not start here again. nil stands for
+	// endReason.
 	result error
-	// unprepared: the files or the data could not be put in place.
+	// unprepared means that the files or the data could not be put in place.
 	unprepared bool
 }
 
 func (m *Machine) prepare() {
 	m.enter(Preparing)
-	m.ask(Prepare{Again: m.hold.files == inPlace, Pinned: m.pin.relied})
-	m.hold.files = fetching
+	m.ask(Prepare{Again: m.holding.files == inPlace, Pinned: m.pin.reliedOn})
+	m.holding.files = fetching
 }
 
 func (m *Machine) prepared(e Prepared) {
-	m.hold.files = inPlace
+	m.holding.files = inPlace
 	if e.Err != nil {
-		m.hold.files = absent
+		m.holding.files = absent
 	}
 	switch {
 	case e.Err == nil:
 	case m.state == Preparing && e.Yielded:
-		m.hold.yielded = true
+		m.holding.yielded = true
 		m.handOver(e.Err)
 	case m.state == Preparing:
 		m.fail(Exited{Err: e.Err}, 0, restart{why: e.Err.Error(), result: e.Err, unprepared: true})
@@ -66,7 +67,8 @@ func (m *Machine) terminate() {
 	if m.state == Running {
 		m.enter(Stopping)
 		m.due = m.now + m.cfg.StopTimeout
-		m.do(Check{On: false}) // a program may close its port long before it has saved its data
+		// A program may close its port long before it has saved its data, and must not be killed as hung meanwhile.
+		m.do(Check{On: false})
 		m.do(Terminate{})
 	}
 }
@@ -83,33 +85,36 @@ func (m *Machine) exited(e Exited) {
 	ended := m.run
 	m.run = run{}
 	m.do(Check{On: false})
-	m.hold.code = e.Code
+	m.holding.code = e.Code
 	if m.cfg.Job && e.Err != nil {
-		m.handOver(e.Err) // a job that did not start has not run
+		// A cron job that did not start has not run, so the error keeps it from being recorded.
+		m.handOver(e.Err)
 		return
 	}
+	// The run counts only for the time in which the program worked. A long crash loop must not pass for a steady run.
 	var ran raft.Time
 	if lasted := m.now - ended.began; ended.wasUp {
 		ran = max(lasted, 1) - min(e.Looped, max(lasted, 1))
 	}
-	if ended.partFails { // also if a move has ended the run
-		m.history.failures = failures{failing: true, last: ended.waitsFor, why: ended.why}
+	// The failure is noted here, because it must also be remembered if a move has ended the run.
+	if ended.partFails {
+		m.policy.failures = failures{looping: true, last: ended.waitsFor, why: ended.why}
 	}
-	m.history.interrupted = e.Final
+	m.policy.endedByPerson = e.Final
 	why := cmp.Or(ended.killedFor, e.Err, fmt.Errorf("the program ended with exit code %d", e.Code))
 	m.fail(e, ran, restart{why: why.Error()})
 }
 
-// fail decides whether the program starts again under this token. ran is 0 if it did not start.
+// fail decides whether the program starts again under this token. ran is 0 if the program never came up.
 func (m *Machine) fail(e Exited, ran raft.Time, r restart) {
-	if !m.cfg.Restart || m.history.interrupted || m.hold.leaving || m.phase() != lock.Running || m.hold.files == fetching {
+	if !m.cfg.Restart || m.policy.endedByPerson || m.holding.leaving || m.phase() != lock.Running || m.holding.files == fetching {
 		m.handOver(cmp.Or(r.result, m.endReason()))
 		return
 	}
 	var here bool
-	r.pause, here = m.history.crashed(e, ran, r.why)
+	r.backoff, here = m.policy.crashed(e, ran, r.why)
 	m.enter(Backoff)
-	m.hold.restart = r
+	m.holding.restart = r
 	if !here {
 		m.resolveBackoff(false)
 		return
@@ -118,32 +123,35 @@ func (m *Machine) fail(e Exited, ran raft.Time, r restart) {
 }
 
 func (m *Machine) hurry() {
+	// While due is 0 the machine still waits for Assessed, and no restart has been planned.
 	if m.state == Backoff && m.due != 0 {
 		m.due = m.now
 	}
 }
 
 func (m *Machine) assessed(fit bool) {
-	if m.state == Backoff && !fit && m.hold.restart.unprepared {
-		m.history.failures.lackedData = true
+	if m.state == Backoff && !fit && m.holding.restart.unprepared {
+		m.policy.failures.lackedData = true
 	}
 	m.resolveBackoff(fit)
 }
 
-// resolveBackoff sets the pause before the restart, or leaves the program to another device.
+// resolveBackoff sets the time of the restart, or leaves the program to another device. fit says whether a restart on
+// this device could succeed.
 func (m *Machine) resolveBackoff(fit bool) {
-	r := m.hold.restart
+	r := m.holding.restart
 	switch {
 	case m.state != Backoff:
 		return
-	case !fit && m.pin.relied:
-		r.pause = maxPause
+	// Under a pin no other device can take over, so this one keeps trying, slowly.
+	case !fit && m.pin.reliedOn:
+		r.backoff = maxBackoff
 	case !fit:
 		m.log("%s; another device may try", r.why)
 		m.handOver(cmp.Or(r.result, m.endReason()))
 		return
 	}
-	m.shown = true
-	m.do(Restarting{Why: r.why, In: r.pause})
-	m.due = m.now + r.pause
+	m.hasStatus = true
+	m.do(Restarting{Why: r.why, In: r.backoff})
+	m.due = m.now + r.backoff
 }

@@ -6,24 +6,32 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// renewalStep is the request of a renewal that is open.
+// renewalStep says which request of a renewal is open.
 type renewalStep uint8
 
 const (
 	noRenewal renewalStep = iota
 	askingLock
-	askingPin // the lock seems lost, although it is pinned
+	// The step askingPin checks a pinned lock that seems lost.
+	askingPin
 )
 
-// renewal has the attempts to renew the lock. They follow one another, and never overlap.
+// renewal is the state of the attempts to renew the lock. The attempts follow one another and never overlap, so each
+// answer belongs to a known time of request.
 type renewal struct {
-	step    renewalStep
-	asked   raft.Time // just before the present attempt
-	failure Reply     // of Renew, in the step askingPin
-	late    bool      // the present attempt is marked as late
-	overdue bool      // a beat came during the attempt
+	step renewalStep
+	// asked is the time just before the present attempt. A renewal counts from then, because the cluster may have
+	// confirmed it at any moment afterwards.
+	asked raft.Time
+	// failure is the answer to Renew that has led to the step askingPin.
+	failure Reply
+	// late means that the present attempt is marked as late.
+	late bool
+	// overdue means that a beat has come during the present attempt, so the next attempt follows at once.
+	overdue bool
 	retryAt raft.Time
-	ended   bool // no attempt follows
+	// ended means that no further attempt follows under this token.
+	ended bool
 	// leasedUntil is the earliest time at which another device may get the lock.
 	leasedUntil raft.Time
 }
@@ -37,22 +45,23 @@ func (m *Machine) beat() {
 }
 
 func (m *Machine) renew() {
-	r := &m.hold.renewal
+	r := &m.holding.renewal
 	if r.overdue = r.step != noRenewal; r.overdue || r.ended {
 		return
 	}
 	r.step = askingLock
 	r.asked = m.now
 	r.retryAt = 0
-	r.late = m.hold.freeze.allowed && m.state.hasProcess() && m.isLate(m.now+m.attemptTime())
+	// Only a program that can be frozen is still there when an answer comes after the deadline.
+	r.late = m.holding.freeze.allowed && m.state.hasProcess() && m.isLate(m.now+m.attemptTime())
 	m.ask(Renew{Timeout: m.attemptTime(), Late: r.late})
 }
 
 func (m *Machine) renewed(e Renewed) {
-	r := &m.hold.renewal
+	r := &m.holding.renewal
 	if m.state != HandingOver {
-		if m.hold.dataFailure = e.DataFailure; e.DataFailure != nil {
-			m.hold.leaving = true
+		if m.holding.dataFailure = e.DataFailure; e.DataFailure != nil {
+			m.holding.leaving = true
 		}
 	}
 	m.pin.force(e.Alone)
@@ -62,44 +71,45 @@ func (m *Machine) renewed(e Renewed) {
 	case e.Err == nil:
 		m.tendPin(e, r.asked)
 		m.confirm(r.asked, r.late, e)
-	case r.late && e.Code == api.CodeBadRequest: // an agent of an earlier release
-		m.hold.freeze.allowed = false
+	// An agent of an earlier release refuses late renewals, so a paused program could never be thawed.
+	case r.late && e.Code == api.CodeBadRequest:
+		m.holding.freeze.allowed = false
 		m.renewalFailed(e.Reply)
-	case m.pin.relied && pinLost(e.Reply) && m.now < end && !r.ended:
+	case m.pin.reliedOn && pinLost(e.Reply) && m.now < end && !r.ended:
 		// The answer may only mean that the cluster has not heard of this boot yet.
 		r.step = askingPin
 		r.failure = e.Reply
-		m.ask(Pin{Token: m.hold.lock.Token, Timeout: end - m.now})
+		m.ask(Pin{Token: m.holding.lock.Token, Timeout: end - m.now})
 	default:
 		m.renewalFailed(e.Reply)
 	}
 }
 
-// renewalFailed lets a pin stand in. So guard, watchdog and address keep their deadlines, and need not know
-// of pins.
+// renewalFailed plans the next attempt, or lets a pin stand in for the renewal. The guard, the watchdog and the virtual
+// IP thus keep getting deadlines, and need not know of pins.
 func (m *Machine) renewalFailed(failure Reply) {
-	if m.pin.relied {
-		m.confirm(m.now, true, Renewed{Freeze: m.hold.freeze.allowed})
+	if m.pin.reliedOn {
+		m.confirm(m.now, true, Renewed{Freeze: m.holding.freeze.allowed})
 		return
 	}
-	r := &m.hold.renewal
+	r := &m.holding.renewal
 	r.step = noRenewal
 	r.retryAt = m.now + max(min(m.ttl()/lock.SteadyRetriesPerTTL, RetryAfter), 1)
 	if failure.Code == api.CodeLockLost {
 		r.leasedUntil = 0
-		m.hold.tenure.Lost()
-		m.hold.freeze.allowed = false
+		m.holding.tenure.Lost()
+		m.holding.freeze.allowed = false
 	}
 }
 
-// confirm notes that the device had the lock at a moment after the time asked. mayBeLate says that this also
-// holds after the deadline of the tenure.
+// confirm notes that the device had the lock at some moment after the time asked. mayBeLate says that the answer can be
+// trusted even after the deadline of the tenure, as that to a late renewal can.
 func (m *Machine) confirm(asked raft.Time, mayBeLate bool, e Renewed) {
-	r := &m.hold.renewal
+	r := &m.holding.renewal
 	r.step = noRenewal
 	r.leasedUntil = asked + m.ttl()
 	if m.state != HandingOver {
-		m.count(asked, mayBeLate, e.Freeze)
+		m.extendTenure(asked, mayBeLate, e.Freeze)
 		m.moveTo(e.Lock.Successor)
 	}
 	if r.overdue {
@@ -107,25 +117,28 @@ func (m *Machine) confirm(asked raft.Time, mayBeLate bool, e Renewed) {
 	}
 }
 
-// count extends the tenure by a renewal, unless that has come too late.
-func (m *Machine) count(asked raft.Time, mayBeLate, freeze bool) {
-	tenure := m.hold.tenure
+// extendTenure counts a renewal, unless its answer has come too late.
+func (m *Machine) extendTenure(asked raft.Time, mayBeLate, freeze bool) {
+	tenure := m.holding.tenure
+	// The agent may have proposed a release by now, and an unmarked renewal does not rule that out.
 	if m.state.hasProcess() && m.isLate(m.now) && !mayBeLate {
 		return
 	}
-	if m.patient() {
+	// A tenure never leaves its last phases, so a program that may be frozen gets a new one.
+	if m.mayOutlastTenure() {
 		tenure = lock.NewTenure(asked, m.ttl()).Killable()
 	}
-	if tenure.Renewed(asked, m.now) != lock.Running || asked < m.hold.renewedAt {
+	if tenure.Renewed(asked, m.now) != lock.Running || asked < m.holding.renewedAt {
 		return
 	}
-	m.hold.tenure = tenure
-	m.hold.renewedAt = asked
-	m.hold.freeze.allowed = freeze
-	m.hold.freeze.disconnected = false
+	m.holding.tenure = tenure
+	m.holding.renewedAt = asked
+	m.holding.freeze.allowed = freeze
+	m.holding.freeze.disconnected = false
 }
 
-// isLate reports whether the agent may have proposed a release by a time. A survivor's last renewal is unknown.
+// isLate reports whether the agent may have proposed a release by a time. That is always so for a survivor, whose last
+// renewal is unknown.
 func (m *Machine) isLate(at raft.Time) bool {
-	return m.hold.renewedAt == 0 || at >= m.hold.tenure.Deadline()
+	return m.holding.renewedAt == 0 || at >= m.holding.tenure.Deadline()
 }

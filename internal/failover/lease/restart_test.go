@@ -39,34 +39,37 @@ func TestHungProgramIsKilledAndRestarted(t *testing.T) {
 
 // A program that crashes on every device gives the lock away less and less often.
 func TestCrashLoop(t *testing.T) {
-	h := newHistory()
+	h := newRestartPolicy()
 	var passed raft.Time
 	moves := 0
 	for passed < 24*60*minute {
-		pause, here := h.restartPause(0)
+		pause, here := h.countRestart(0)
 		if !here {
+			// The five restarts wait for 1, 2, 4, 8 and 16 s.
 			if moves++; moves == 1 && passed != 31*second {
 				t.Errorf("another device may try after %d ms", passed)
 			}
 		}
 		passed += pause
 	}
+	// The limit doubles from 5, so the 1,440 restarts of a day use it up only eight times.
 	if moves > 10 {
 		t.Errorf("the lock is given away %d times a day", moves)
 	}
-	if pause, _ := h.restartPause(steadyRun * maxPause); pause != firstPause {
+	if pause, _ := h.countRestart(steadyFactor * maxBackoff); pause != firstBackoff {
 		t.Errorf("after a program ran for a while the pause is %d ms", pause)
 	}
-	if pause, here := h.restartPause(soundAfter); pause != firstPause || !here {
+	if pause, here := h.countRestart(resetAfter); pause != firstBackoff || !here {
 		t.Errorf("after a sound run the pause is %d ms", pause)
 	}
 }
 
 func TestRestartsOfAPartCountTowardsTheMove(t *testing.T) {
-	for _, looped := range []raft.Time{12 * second, 2 * soundAfter} {
+	for _, looped := range []raft.Time{12 * second, 2 * resetAfter} {
 		end := Exited{Err: errTest, Restarts: 3, Looped: looped}
 		s := running(t, Config{Restart: true})
 		s.passRenewed(looped+second).send(end, fit).is(Backoff).does(Report{State: api.ServiceFailing, Detail: "it failed", Token: 7})
+		// The three restarts of the part count too, so the backoff is the fourth one: 8 s.
 		s.passRenewed(8*second).send(Prepared{}, Started{}, Progressed{Up: true})
 		s.passRenewed(looped + second).send(end).is(HandingOver)
 	}
@@ -93,19 +96,24 @@ func TestRunThatNeverPassesItsCheckHasFailed(t *testing.T) {
 
 func TestRepairOrOtherDataEndsAFailure(t *testing.T) {
 	same := Surveyed{Revision: "7", DataID: "a"}
-	for _, changed := range []Surveyed{{Revision: "8", DataID: "a"}, {Revision: "7", DataID: "b"}} {
-		s := newScene(t, Config{Restart: true})
-		s.send(Begin{}, same, Acquired{Lock: boiler}, Renewed{}, Prepared{}, Started{Err: errTest}, Assessed{Fit: false}, Saved{Revision: "7"}, Released{})
-		s.does(Report{State: api.ServiceFailing, Detail: "it failed"})
-		s.send(same, held).doesNo(Report{})
-		s.send(changed).does(Report{State: api.ProgramStandby})
+	for name, changed := range map[string]Surveyed{
+		"a repair":   {Revision: "8", DataID: "a"},
+		"other data": {Revision: "7", DataID: "b"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScene(t, Config{Restart: true})
+			s.send(Begin{}, same, Acquired{Lock: boiler}, Renewed{}, Prepared{}, Started{Err: errTest}, Assessed{Fit: false}, Saved{Revision: "7"}, Released{})
+			s.does(Report{State: api.ServiceFailing, Detail: "it failed"})
+			s.send(same, held).doesNo(Report{})
+			s.send(changed).does(Report{State: api.ProgramStandby})
+		})
 	}
 }
 
 func TestFailedDeviceGoesLastUntilItIsRepaired(t *testing.T) {
-	h := newHistory()
+	h := newRestartPolicy()
 	h.revision = "7"
-	h.crashed(Exited{Restarts: firstStarts}, 0, "app ended")
+	h.crashed(Exited{Restarts: firstRestartLimit}, 0, "app ended")
 	if h.noteRevision("7") || h.priority(Surveyed{}, 0) != "failed" {
 		t.Error("an unchanged device has forgotten its failure")
 	}

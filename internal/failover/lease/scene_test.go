@@ -11,6 +11,8 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
+// With this TTL, a program gets SIGTERM 6,000 ms after the request for its last renewal, and SIGKILL after 7,000 ms.
+// Its Term has KillAt after 7,500 ms and Deadline after 8,000 ms.
 const ttl = 10 * second
 
 var (

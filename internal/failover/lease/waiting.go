@@ -14,14 +14,18 @@ const MaxWait = lock.MaxTTL / 2
 // noAgent is the start of the status line while the agent is not reached.
 const noAgent = "waits for the agent"
 
-// wait is one wait for the lock. It consists of attempts: a Survey, and then an Acquire.
+// wait is the state of one wait for the lock. A wait consists of attempts, each of which is a Survey and then an
+// Acquire.
 type wait struct {
 	began raft.Time
-	limit raft.Time // of the present attempt
-	asked raft.Time // just before the last Acquire or Pin
-	told  bool      // a delay has been logged
-	// refusal is the last answer that another device has the lock, and shown the one for which the status
-	// line has the owner.
+	// limit is how long the present attempt may wait.
+	limit raft.Time
+	// asked is the time just before the last Acquire.
+	asked raft.Time
+	// delayLogged means that the log already says why the wait takes long.
+	delayLogged bool
+	// refusal is the last answer that another device has the lock. shown is the refusal whose holder the status line
+	// names.
 	refusal, shown string
 }
 
@@ -31,11 +35,11 @@ func (m *Machine) startWaiting() {
 	m.attempt()
 }
 
-// resumeWaiting goes on with the wait that a yielded lock has interrupted. So its limit still applies.
+// resumeWaiting goes on with the wait that a yielded lock has interrupted, so the limit of that wait still applies.
 func (m *Machine) resumeWaiting(why error) {
 	m.log("%v", why)
 	m.enter(Waiting)
-	m.wait = wait{began: m.wait.began, told: true}
+	m.wait = wait{began: m.wait.began, delayLogged: true}
 	m.attempt()
 }
 
@@ -45,22 +49,25 @@ func (m *Machine) attempt() {
 		return
 	}
 	m.wait.limit = min(MaxWait, m.cfg.Wait-min(m.waited(), m.cfg.Wait))
-	// An agent that was away does not know that the program has ended, and would keep the lock for another TTL.
-	if token := m.history.unreleased; token != 0 {
+	// An agent that was away does not know that the program has ended, and would keep the lock for another TTL. So the
+	// release is repeated.
+	if token := m.policy.unreleased; token != 0 {
 		m.ask(Release{Token: token, Once: true})
 		m.wait.limit = min(m.wait.limit, RetryAfter)
 	}
-	if !m.shown {
-		m.wait.limit = 0 // the service manager waits for the first answer
+	if !m.hasStatus {
+		// The service manager waits for the first status line, so the first attempt must return at once.
+		m.wait.limit = 0
 	}
-	m.ask(Survey{Wait: m.wait.limit, Failed: m.history.failures.failing})
+	m.ask(Survey{Wait: m.wait.limit, Failed: m.policy.failures.looping})
 }
 
 func (m *Machine) waited() raft.Time { return m.now - m.wait.began }
 
 func (m *Machine) giveUp(cause error) { m.finish(0, fmt.Errorf("%w: %w", ErrNotAcquired, cause)) }
 
-// stopWaiting ends a pause between two attempts. An open request ends the wait with its answer.
+// stopWaiting ends the wait at once between two attempts. If a request is open, its answer ends the wait, because that
+// answer may bring a token that has to be released.
 func (m *Machine) stopWaiting() {
 	if m.due != 0 {
 		m.giveUp(m.stopped)
@@ -79,8 +86,8 @@ func (m *Machine) surveyed(s Surveyed) {
 	case s.NoData != nil && (m.stopped != nil || m.waited() >= m.cfg.Wait):
 		m.giveUp(s.NoData)
 	case s.NoData != nil:
-		if m.wait.limit > 0 && !m.wait.told {
-			m.wait.told = true
+		if m.wait.limit > 0 && !m.wait.delayLogged {
+			m.wait.delayLogged = true
 			m.log("this device cannot take over yet: %v", s.NoData)
 		}
 		m.status("waits: %v", s.NoData)
@@ -93,34 +100,35 @@ func (m *Machine) surveyed(s Surveyed) {
 }
 
 func (m *Machine) acquire(s Surveyed) {
-	m.history.noteData(s.DataID)
-	if m.history.noteRevision(s.Revision) {
+	m.policy.noteData(s.DataID)
+	if m.policy.noteRevision(s.Revision) {
 		m.log("the program or its configuration has changed, so this device is ready again")
 	}
-	if m.history.failures.lackedData && m.history.forget() {
+	if m.policy.failures.lackedData && m.policy.forgetFailures() {
 		m.log("its data is in place, so this device is ready again")
 	}
-	if s.Recovered && m.history.forget() {
+	if s.Recovered && m.policy.forgetFailures() {
 		m.log("the program now runs on another device where it had also failed, so this device is ready again")
 	}
-	if s.PreferErr != nil && !m.history.unknownPreferred {
-		m.history.unknownPreferred = true
+	if s.PreferErr != nil && !m.policy.unknownPreferred {
+		m.policy.unknownPreferred = true
 		m.log("no device is preferred: %v", s.PreferErr)
 	}
 	m.wait.asked = m.now
-	m.ask(Acquire{Wait: m.wait.limit, Priority: m.history.priority(s, m.waited()), DataID: s.DataID})
+	m.ask(Acquire{Wait: m.wait.limit, Priority: m.policy.priority(s, m.waited()), DataID: s.DataID})
 }
 
 func (m *Machine) acquired(a Acquired) {
 	switch {
 	case a.Err == nil:
-		m.history.failed = false
-		m.history.unreleased = 0
+		m.policy.goesLast = false
+		m.policy.unreleased = 0
 		m.startHolding(a.Lock, m.wait.asked)
 	case m.stopped != nil:
 		m.giveUp(m.stopped)
-	case a.Code == api.CodeBadRequest && m.history.failed:
-		m.history.failed = false // an agent of an earlier release does not know the priority
+	case a.Code == api.CodeBadRequest && m.policy.goesLast:
+		// An agent of an earlier release does not know the priority "failed".
+		m.policy.goesLast = false
 		m.attempt()
 	case a.Code == api.CodeBadRequest || a.Code == api.CodeForbidden:
 		m.finish(0, a.Err)
@@ -136,9 +144,10 @@ func (m *Machine) acquired(a Acquired) {
 	}
 }
 
-// refused begins the next attempt at once, because the agent has waited.
+// refused begins the next attempt at once, because the agent has already waited.
 func (m *Machine) refused(refusal string) {
-	// The answer has the ID of the owner. Its name costs the agent a whole status.
+	// The answer has only the ID of the holder. Its name costs the agent a whole status, so it is fetched only after a
+	// change.
 	if m.wait.refusal = refusal; refusal != m.wait.shown {
 		m.do(ShowOwner{})
 	}
@@ -146,15 +155,15 @@ func (m *Machine) refused(refusal string) {
 }
 
 func (m *Machine) ownerShown() {
-	m.shown = true
+	m.hasStatus = true
 	m.wait.shown = m.wait.refusal
 }
 
 func (m *Machine) tellDelay(a Acquired) {
-	if m.wait.told {
+	if m.wait.delayLogged {
 		return
 	}
-	m.wait.told = true
+	m.wait.delayLogged = true
 	m.wait.shown = ""
 	state := "waits for the cluster"
 	if a.Unreachable {

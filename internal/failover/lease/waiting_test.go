@@ -25,18 +25,20 @@ func TestWaitHasALimit(t *testing.T) {
 }
 
 func TestWaitEnds(t *testing.T) {
-	for _, c := range []struct {
+	for name, c := range map[string]struct {
 		events []Event
 		want   error
 	}{
-		{[]Event{Surveyed{Ineligible: errTest}}, ErrNotAcquired},
-		{[]Event{Stop{errTest}, Surveyed{}}, ErrNotAcquired},
-		{[]Event{Surveyed{}, Stop{errTest}, held}, ErrNotAcquired},
-		{[]Event{Surveyed{}, Acquired{Reply: noAnswer}, Stop{errTest}}, ErrNotAcquired},
-		{[]Event{Surveyed{}, Acquired{Reply: Reply{errTest, api.CodeForbidden}}}, errTest},
-		{[]Event{Surveyed{}, Acquired{Reply: Reply{errTest, api.CodeRanLately}}}, ErrRanLately},
+		"the device is not eligible":          {[]Event{Surveyed{Ineligible: errTest}}, ErrNotAcquired},
+		"a stop during the survey":            {[]Event{Stop{errTest}, Surveyed{}}, ErrNotAcquired},
+		"a stop during the call for the lock": {[]Event{Surveyed{}, Stop{errTest}, held}, ErrNotAcquired},
+		"a stop between two attempts":         {[]Event{Surveyed{}, Acquired{Reply: noAnswer}, Stop{errTest}}, ErrNotAcquired},
+		"the call is forbidden":               {[]Event{Surveyed{}, Acquired{Reply: Reply{errTest, api.CodeForbidden}}}, errTest},
+		"the cron job has run lately":         {[]Event{Surveyed{}, Acquired{Reply: Reply{errTest, api.CodeRanLately}}}, ErrRanLately},
 	} {
-		newScene(t, Config{}).send(Begin{}).send(c.events...).finishes(0, c.want)
+		t.Run(name, func(t *testing.T) {
+			newScene(t, Config{}).send(Begin{}).send(c.events...).finishes(0, c.want)
+		})
 	}
 }
 
@@ -54,27 +56,27 @@ func TestFailedReleaseIsRepeated(t *testing.T) {
 }
 
 func TestPriority(t *testing.T) {
-	for _, c := range []struct {
+	for name, c := range map[string]struct {
 		survey Surveyed
 		failed bool
 		waited raft.Time
 		want   string
 	}{
-		{Surveyed{}, false, maxClaim, ""},
-		{Surveyed{Preferred: Here}, false, second, "high"},
-		{Surveyed{Preferred: Here}, false, minute, "claim"},
-		{Surveyed{Preferred: Here}, true, maxClaim, "failed"},
-		{Surveyed{Preferred: Here, Last: true}, false, maxClaim, "last"},
-		{Surveyed{Preferred: Elsewhere}, false, maxClaim, "low"},
-		{Surveyed{Fallback: true, Preferred: Elsewhere}, false, maxClaim, "high"},
-		{Surveyed{Fallback: true, Preferred: Here}, false, maxClaim, "claim"},
-		{Surveyed{Fallback: true, Last: true}, false, maxClaim, "last"},
-		{Surveyed{Fallback: true}, true, maxClaim, "failed"},
+		"no device is preferred":                      {survey: Surveyed{}, waited: maxClaimDelay, want: ""},
+		"preferred, before the delay":                 {survey: Surveyed{Preferred: Here}, waited: second, want: "high"},
+		"preferred, after the delay":                  {survey: Surveyed{Preferred: Here}, waited: minute, want: "claim"},
+		"preferred, but failed here":                  {survey: Surveyed{Preferred: Here}, failed: true, waited: maxClaimDelay, want: "failed"},
+		"preferred, but unlike the holder":            {survey: Surveyed{Preferred: Here, Last: true}, waited: maxClaimDelay, want: "last"},
+		"another device is preferred":                 {survey: Surveyed{Preferred: Elsewhere}, waited: maxClaimDelay, want: "low"},
+		"a fallback goes before the preferred device": {survey: Surveyed{Fallback: true, Preferred: Elsewhere}, waited: maxClaimDelay, want: "high"},
+		"a preferred fallback":                        {survey: Surveyed{Fallback: true, Preferred: Here}, waited: maxClaimDelay, want: "claim"},
+		"a fallback that is unlike the holder":        {survey: Surveyed{Fallback: true, Last: true}, waited: maxClaimDelay, want: "last"},
+		"a fallback that has failed":                  {survey: Surveyed{Fallback: true}, failed: true, waited: maxClaimDelay, want: "failed"},
 	} {
-		h := newHistory()
-		h.failed = c.failed
+		h := newRestartPolicy()
+		h.goesLast = c.failed
 		if got := h.priority(c.survey, c.waited); got != c.want {
-			t.Errorf("%+v: priority %q", c, got)
+			t.Errorf("%s: priority %q, want %q", name, got, c.want)
 		}
 	}
 }
@@ -89,7 +91,7 @@ func TestUnknownPreferredDeviceIsLoggedOnce(t *testing.T) {
 func TestYieldIsNoFailure(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		s := newScene(t, Config{Data: true, Restart: restart, Wait: minute}).send(Begin{})
-		for range 2 * firstStarts {
+		for range 2 * firstRestartLimit {
 			s.send(Surveyed{}).does(Acquire{Wait: s.wait.limit})
 			s.send(Acquired{Lock: boiler}, Renewed{}, Prepared{Err: errTest, Yielded: true}, Saved{}, Sent{}).does(Release{Token: boiler.Token})
 			s.send(Released{}).is(Waiting).does(Report{State: api.ProgramStandby})

@@ -21,6 +21,7 @@ func TestOneRun(t *testing.T) {
 func TestProgramEndsWithoutRenewals(t *testing.T) {
 	s := running(t, Config{})
 	s.pass(5999).is(Running)
+	// Silence may take half of the second between SIGTERM and SIGKILL.
 	s.pass(1).is(Stopping).does(Silence{Patience: 500}, DropAddress{}, Terminate{})
 	s.send(Beat{}, Renewed{}).doesNo(Extend{})
 	s.pass(999).is(Stopping)
@@ -48,6 +49,7 @@ func TestRenewalsNeverOverlap(t *testing.T) {
 	s.send(Beat{}).does(Renew{Timeout: ttl / 4})
 	s.send(Beat{}).doesNo(Renew{})
 	s.send(Renewed{}).does(Renew{Timeout: ttl / 4})
+	// A failed renewal is repeated after a hundredth of the TTL.
 	s.send(Renewed{Reply: noAnswer}).pass(99).doesNo(Renew{})
 	s.pass(1).does(Renew{Timeout: ttl / 4})
 }
@@ -68,6 +70,7 @@ func TestFilesAreSavedAfterTheirFetchHasEnded(t *testing.T) {
 
 func TestLastVersionIsSentWhileTheLeaseLasts(t *testing.T) {
 	s := running(t, Config{Data: true})
+	// The program is dead after 80 % of the TTL, but no other device gets the lock before the whole TTL.
 	s.pass(ttl*8/10).send(Exited{}, Saved{}).does(Send{Leased: true})
 	s.passRenewed(2*ttl).doesNo(StopSending{}, Release{})
 	s.pass(ttl).does(StopSending{})
