@@ -14,7 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/parse"
 )
@@ -25,7 +25,7 @@ var dataListCommand = command{
 	example: "sudo edgeraft data list ha",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		return inv.withSaved(ctx, func(_ context.Context, _ *client.Client, copies []replica.DeviceCopy) error {
-			history := replica.History(copies)
+			history := replica.AllSaved(copies)
 			return inv.show(map[string]any{"copies": copies, "history": append([]replica.Saved{}, history...)}, func() {
 				for _, c := range copies {
 					inv.say("%s", describeCopy(c))
@@ -53,26 +53,26 @@ func (inv *invocation) printHistory(history []replica.Saved) {
 	_ = table.Flush() // like any other line that cannot be printed
 }
 
-var reasonTexts = map[history.Reason]string{
-	history.Routine:  "restore point",
-	history.Deletion: "restore point, before a file was removed or emptied",
-	history.Takeover: "restore point, before the service started there",
-	history.Failover: "last state before a failover",
-	history.Damaged:  "damaged by the card, before its repair",
-	history.Imported: "imported archive",
-	history.Replaced: "before `data use`, `data restore` or `data import`",
-	history.Initial:  "the files that the device had before it became a standby",
-	history.OwnData:  "the device's own data",
-	history.Edited:   "files that were changed by hand, and not used",
-	history.Suspect:  "before the holder lost or changed files, perhaps by a fault of its card",
+var reasonTexts = map[packstore.Reason]string{
+	packstore.Routine:  "restore point",
+	packstore.Deletion: "restore point, before a file was removed or emptied",
+	packstore.Takeover: "restore point, before the service started there",
+	packstore.Failover: "last state before a failover",
+	packstore.Damaged:  "damaged by the card, before its repair",
+	packstore.Imported: "imported archive",
+	packstore.Replaced: "before `data use`, `data restore` or `data import`",
+	packstore.Initial:  "the files that the device had before it became a standby",
+	packstore.OwnData:  "the device's own data",
+	packstore.Edited:   "files that were changed by hand, and not used",
+	packstore.Suspect:  "before the holder lost or changed files, perhaps by a fault of its card",
 }
 
 func describeReason(s replica.Saved) string {
-	if s.Reason == history.Unreadable {
+	if s.Reason == packstore.Unreadable {
 		return "LOST: the card has destroyed this state; drop it"
 	}
 	text := reasonTexts[s.Reason]
-	if s.Kept && s.Reason != history.Initial {
+	if s.Kept && s.Reason != packstore.Initial {
 		text = "KEPT: " + text
 	}
 	if s.Partial {
@@ -119,7 +119,7 @@ func (f stateFlags) check() error {
 func (f stateFlags) find(name string, copies []replica.DeviceCopy) (replica.Saved, error) {
 	if *f.id != 0 {
 		s, err := findSaved(name, copies, *f.id)
-		if s.Reason == history.Unreadable {
+		if s.Reason == packstore.Unreadable {
 			return s, fmt.Errorf("the card has destroyed state %d; remove it from the list with: %s --id %[1]d", s.ID, format.Command("sudo edgeraft data drop %s", name))
 		}
 		return s, err
@@ -128,7 +128,7 @@ func (f stateFlags) find(name string, copies []replica.DeviceCopy) (replica.Save
 	if err != nil {
 		return replica.Saved{}, err
 	}
-	s, ok := replica.SavedAt(replica.History(copies), at)
+	s, ok := replica.SavedAt(replica.AllSaved(copies), at)
 	if !ok {
 		return s, fmt.Errorf("no device has a restore point up to %s%s; see: edgeraft data list %s", dateTime(at), unheard(copies), name)
 	}
@@ -136,7 +136,7 @@ func (f stateFlags) find(name string, copies []replica.DeviceCopy) (replica.Save
 }
 
 func findSaved(name string, copies []replica.DeviceCopy, id uint64) (replica.Saved, error) {
-	found := slices.DeleteFunc(replica.History(copies), func(s replica.Saved) bool { return s.ID != id })
+	found := slices.DeleteFunc(replica.AllSaved(copies), func(s replica.Saved) bool { return s.ID != id })
 	if len(found) == 1 {
 		return found[0], nil
 	}
@@ -194,7 +194,7 @@ var dataRestoreCommand = command{
 				if err != nil {
 					return err
 				}
-				return inv.restoreSaved(ctx, agent, s, replica.History(copies), *yes)
+				return inv.restoreSaved(ctx, agent, s, replica.AllSaved(copies), *yes)
 			})
 		}
 	},

@@ -15,7 +15,7 @@ import (
 	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 )
 
 // The photos take more than the cards have free beyond their reserve.
@@ -61,7 +61,7 @@ func TestRemovedPhotosComeBack(t *testing.T) {
 		return nil
 	})
 	states := savedStates(holder, "album")
-	before := states[slices.IndexFunc(states, func(s replica.Saved) bool { return s.Reason == history.Deletion })]
+	before := states[slices.IndexFunc(states, func(s replica.Saved) bool { return s.Reason == packstore.Deletion })]
 	holder.Must("data", "verify", "album")
 
 	trash := filepath.Join(c.Dirs[standby], "../.album.edgeraft/trash")

@@ -17,7 +17,7 @@ import (
 	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 )
 
 var (
@@ -231,7 +231,7 @@ func TestDataHistory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	find := func(reason history.Reason) (id string) {
+	find := func(reason packstore.Reason) (id string) {
 		lab.Eventually(t, "a state is saved", time.Minute, func() error {
 			states := savedStates(voter, "flows")
 			i := slices.IndexFunc(states, func(s replica.Saved) bool { return s.Reason == reason })
@@ -250,7 +250,7 @@ func TestDataHistory(t *testing.T) {
 	_, token := awaitHolder(c, "flows", 0, c.Agents[:2]...)
 	write("")
 	archive := t.TempDir() + "/x.tar"
-	voter.Must("data", "export", "FLOWS", "--id", find(history.Deletion), archive)
+	voter.Must("data", "export", "FLOWS", "--id", find(packstore.Deletion), archive)
 	prints(voter, "before a file was removed or emptied", "data", "list", "flows")
 
 	write("the wrong thing")
@@ -316,7 +316,7 @@ func TestDataCommands(t *testing.T) {
 	var earlier replica.Saved
 	lab.Eventually(t, "the new standby has a restore point of its own", time.Minute, func() error {
 		states := savedStates(voter, "ledger")
-		i := slices.IndexFunc(states, func(s replica.Saved) bool { return s.DeviceName == holder.Name() && s.Reason == history.Routine })
+		i := slices.IndexFunc(states, func(s replica.Saved) bool { return s.DeviceName == holder.Name() && s.Reason == packstore.Routine })
 		if i < 0 {
 			return fmt.Errorf("%+v", states)
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -60,7 +60,7 @@ func TestWrongFirstDevice(t *testing.T) {
 		cellar.Says("test \"$(" + keys + ")\" = '0 keys'")
 		states := cellar.states(name)
 		i := slices.IndexFunc(states, func(saved replica.Saved) bool {
-			return saved.Kept && saved.Reason == history.OwnData && saved.DeviceName == kitchen.Name()
+			return saved.Kept && saved.Reason == packstore.OwnData && saved.DeviceName == kitchen.Name()
 		})
 		if t.Log(cellar.Says("edgeraft data list "+name, "KEPT")); i < 0 {
 			t.Fatal("the keys are no kept state")

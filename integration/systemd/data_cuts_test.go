@@ -10,7 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/failover"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 )
 
 var cutCount = flag.Int("cuts", 2, "the number of power cuts under MariaDB; the full form is 20")
@@ -75,7 +75,7 @@ func TestDatabaseThroughPowerCuts(t *testing.T) {
 
 	s.Holder(name)
 	for _, saved := range first.states(name) {
-		if saved.Reason == history.Initial { // the standbys' files from apt
+		if saved.Reason == packstore.Initial { // the standbys' files from apt
 			first.Says(fmt.Sprint("edgeraft data drop mariadb --id ", saved.ID))
 		}
 	}

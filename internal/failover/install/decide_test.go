@@ -65,16 +65,16 @@ func TestOnlyNewFoldersAreRefused(t *testing.T) {
 
 func TestRefuseKeeping(t *testing.T) {
 	s := api.Service{Name: "ha", Spec: &service.Spec{}}
-	if err := refuseKeeping(s, true, nil, control.Keepers{Own: true}); err != nil {
+	if err := refuseKeeping(s, true, nil, control.DataCopies{Own: true}); err != nil {
 		t.Errorf("the holder is refused: %v", err)
 	}
 	for want, err := range map[string]error{
-		"no service ha":            refuseKeeping(api.Service{Name: "ha"}, true, nil, control.Keepers{}),
-		"half restored":            refuseKeeping(s, true, []string{"db.service"}, control.Keepers{Own: true}),
-		"your start of app":        refuseKeeping(s, true, []string{"app"}, control.Keepers{Own: true}),
-		"runs on attic":            refuseKeeping(s, false, nil, control.Keepers{Own: true, Holder: "attic"}),
-		"newest data is on cellar": refuseKeeping(s, false, nil, control.Keepers{Current: []string{"cellar"}}),
-		"service start ha":         refuseKeeping(s, false, nil, control.Keepers{Own: true}),
+		"no service ha":            refuseKeeping(api.Service{Name: "ha"}, true, nil, control.DataCopies{}),
+		"half restored":            refuseKeeping(s, true, []string{"db.service"}, control.DataCopies{Own: true}),
+		"your start of app":        refuseKeeping(s, true, []string{"app"}, control.DataCopies{Own: true}),
+		"runs on attic":            refuseKeeping(s, false, nil, control.DataCopies{Own: true, Holder: "attic"}),
+		"newest data is on cellar": refuseKeeping(s, false, nil, control.DataCopies{Current: []string{"cellar"}}),
+		"service start ha":         refuseKeeping(s, false, nil, control.DataCopies{Own: true}),
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
@@ -88,17 +88,17 @@ func TestFarewell(t *testing.T) {
 	attic := []string{"attic"}
 	for _, c := range []struct {
 		spec service.Spec
-		k    *control.Keepers
+		k    *control.DataCopies
 		want string
 	}{
 		{unit, nil, "does not tell"},
-		{unit, &control.Keepers{}, "does not tell"},
-		{unit, &control.Keepers{Holder: "attic", Current: attic, Heirs: attic}, "newest data on attic"},
-		{unit, &control.Keepers{Own: true, Current: attic, Heirs: attic}, "newest data on attic"},
-		{unit, &control.Keepers{Current: attic}, "is on attic, and not on this device"},
-		{unit, &control.Keepers{Own: true, Outdated: attic}, "service add db"},
-		{unit, &control.Keepers{Own: true}, "This device has the newest data; to run it here, type: sudo systemctl start db.service"},
-		{project, &control.Keepers{Own: true}, "cd /srv/ha && sudo docker compose up -d"},
+		{unit, &control.DataCopies{}, "does not tell"},
+		{unit, &control.DataCopies{Holder: "attic", Current: attic, Heirs: attic}, "newest data on attic"},
+		{unit, &control.DataCopies{Own: true, Current: attic, Heirs: attic}, "newest data on attic"},
+		{unit, &control.DataCopies{Current: attic}, "is on attic, and not on this device"},
+		{unit, &control.DataCopies{Own: true, Outdated: attic}, "service add db"},
+		{unit, &control.DataCopies{Own: true}, "This device has the newest data; to run it here, type: sudo systemctl start db.service"},
+		{project, &control.DataCopies{Own: true}, "cd /srv/ha && sudo docker compose up -d"},
 		{service.Spec{Name: "ha", Compose: "/srv/ha.yaml"}, nil, "docker compose --file ha.yaml up -d"},
 	} {
 		text := strings.Join(removalNotes(c.spec, c.k), "\n")

@@ -37,8 +37,8 @@ func (d *Device) KeepRunning(ctx context.Context, name string) error {
 		}
 		s, _ := service.Find(status.Services, name)
 		s.Name = name
-		keepers := control.KeepersOf(s, set, status.Members, set.Device)
-		if err := refuseKeeping(s, set.Holder == set.Device, memory.Held(d.Root, name), keepers); err != nil {
+		copies := control.DataCopiesOf(s, set, status.Members, set.Device)
+		if err := refuseKeeping(s, set.Holder == set.Device, memory.Held(d.Root, name), copies); err != nil {
 			return fmt.Errorf("%w. Nothing was changed", err)
 		}
 		accepted, err := d.Root.LoadAccepted(name)
@@ -51,13 +51,13 @@ func (d *Device) KeepRunning(ctx context.Context, name string) error {
 			return fmt.Errorf("%w. Failover has not ended; if %s is stopped now, type: sudo edgeraft service start %[2]s", err, name)
 		}
 		// An interrupt must not leave the service stopped.
-		return d.runAlone(context.WithoutCancel(ctx), accepted.Spec, s, slices.Concat(keepers.Heirs, keepers.Outdated))
+		return d.runAlone(context.WithoutCancel(ctx), accepted.Spec, s, slices.Concat(copies.Heirs, copies.Outdated))
 	})
 }
 
 // refuseKeeping returns the reason why a service must not stay on this device. Only the holder is sure to
 // have the newest data.
-func refuseKeeping(s api.Service, holds bool, held []string, k control.Keepers) error {
+func refuseKeeping(s api.Service, holds bool, held []string, k control.DataCopies) error {
 	switch {
 	case s.Spec == nil:
 		return fmt.Errorf("the cluster has no service %s; see: edgeraft service status", s.Name)

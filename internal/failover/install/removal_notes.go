@@ -14,21 +14,21 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
-// keepersTimeout limits the question for the copies, which a cluster without a quorum never answers.
-const keepersTimeout = 4 * time.Second
+// copiesTimeout limits the question for the copies, which a cluster without a quorum never answers.
+const copiesTimeout = 4 * time.Second
 
-// keepers returns nil for a service without data, and if the cluster does not answer.
-func (d *Device) keepers(ctx context.Context, spec service.Spec) *control.Keepers {
+// dataCopies returns nil for a service without data, and if the cluster does not answer.
+func (d *Device) dataCopies(ctx context.Context, spec service.Spec) *control.DataCopies {
 	if len(spec.Data) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, keepersTimeout)
+	ctx, cancel := context.WithTimeout(ctx, copiesTimeout)
 	defer cancel()
 	status, err := d.Agent.Status(ctx)
 	if err != nil {
 		return nil
 	}
-	k, err := d.Keepers(ctx, status, spec.Name, status.Node.ID)
+	k, err := d.DataCopies(ctx, status, spec.Name, status.Node.ID)
 	if err != nil {
 		return nil
 	}
@@ -36,7 +36,7 @@ func (d *Device) keepers(ctx context.Context, spec service.Spec) *control.Keeper
 }
 
 // removalNotes returns what a person must know after the removal of a service. k is nil if the copies are unknown.
-func removalNotes(spec service.Spec, k *control.Keepers) []string {
+func removalNotes(spec service.Spec, k *control.DataCopies) []string {
 	name := spec.Name
 	if len(spec.Data) == 0 {
 		lines := []string{name + " is as it was before, and stopped on this device."}

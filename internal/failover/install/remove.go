@@ -41,9 +41,9 @@ func (d *Device) Remove(ctx context.Context, name string) error {
 		return err
 	}
 	spec := accepted.Spec
-	keepers := d.keepers(ctx, spec)
-	if keepers != nil && keepers.Stranded() {
-		d.Say("%s", keepers.Warning("This device"))
+	copies := d.dataCopies(ctx, spec)
+	if copies != nil && copies.Stranded() {
+		d.Say("%s", copies.Warning("This device"))
 		if err := d.Confirm(ctx, name); err != nil {
 			return err
 		}
@@ -51,10 +51,10 @@ func (d *Device) Remove(ctx context.Context, name string) error {
 	if err := d.changes().Hold(ctx, func() error { return d.uninstall(context.WithoutCancel(ctx), spec) }); err != nil {
 		return err
 	}
-	if keepers != nil { // the stop may have changed which copies are current
-		keepers = d.keepers(ctx, spec)
+	if copies != nil { // the stop may have changed which copies are current
+		copies = d.dataCopies(ctx, spec)
 	}
-	for _, line := range removalNotes(spec, keepers) {
+	for _, line := range removalNotes(spec, copies) {
 		d.Say("%s", line)
 	}
 	d.sayHistoryStays(spec)

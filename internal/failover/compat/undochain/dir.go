@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/journal"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
@@ -36,11 +36,11 @@ const (
 // Header is the first frame of a point.
 type Header struct {
 	journal.Commit
-	Reason  history.Reason `json:"reason,omitempty"`
-	Made    time.Time      `json:"made,omitzero"`
-	Partial bool           `json:"partial,omitempty"`
-	Gap     Gap            `json:"gap,omitzero"`
-	Edit    string         `json:"edit,omitempty"`
+	Reason  packstore.Reason `json:"reason,omitempty"`
+	Made    time.Time        `json:"made,omitzero"`
+	Partial bool             `json:"partial,omitempty"`
+	Gap     Gap              `json:"gap,omitzero"`
+	Edit    string           `json:"edit,omitempty"`
 }
 
 // Gap says that a point, and the older ones down to From, lack blocks of a file.
@@ -88,7 +88,7 @@ type Dir struct {
 	LastNumber uint64 // of any file
 	chain      []point
 	kept       []point
-	sets       []history.State
+	sets       []packstore.State
 	walk       *walk
 }
 
@@ -104,8 +104,8 @@ func (p point) name() string { return fmt.Sprintf("%s/%016d%s", pointsName, p.nu
 // listed is false for a point without a Time: in format 1, that is one which was not whole.
 func (p point) listed() bool { return p.suffix != linkSuffix && !p.Time.IsZero() }
 
-func (p point) state() history.State {
-	return history.State{Made: p.Made, Summary: history.Summary{
+func (p point) state() packstore.State {
+	return packstore.State{Made: p.Made, Summary: packstore.Summary{
 		Number: p.number, Time: p.Time, Reason: p.Reason, Size: p.size, Kept: p.suffix == keptSuffix, Partial: p.Partial, Edit: p.Edit,
 	}}
 }
@@ -188,7 +188,7 @@ func (d *Dir) ChainSize() (size int64) {
 }
 
 // Points returns the restore points, newest first.
-func (d *Dir) Points() (states []history.State) {
+func (d *Dir) Points() (states []packstore.State) {
 	a := d.Marks.Anchor
 	if a == nil {
 		return nil
@@ -221,7 +221,7 @@ func (d *Dir) finished() []point {
 }
 
 // List returns all states, in no order. The kept ones have neither Lineage nor Folders.
-func (d *Dir) List() []history.State {
+func (d *Dir) List() []packstore.State {
 	states := append(d.Points(), d.sets...)
 	for _, p := range d.kept {
 		if p.listed() {

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/journal"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
@@ -28,7 +28,7 @@ type walk struct {
 }
 
 // Read hashes a state with the key of its Lineage. It drops one that the card has damaged.
-func (d *Dir) Read(ctx context.Context, s history.State, layout tree.Layout) (c Content, err error) {
+func (d *Dir) Read(ctx context.Context, s packstore.State, layout tree.Layout) (c Content, err error) {
 	c = Content{Index: new(tree.Index), Blocks: newBlocks(tree.KeyOf(s.Lineage))}
 	if set := d.setDir(s.Number); set != "" {
 		err := c.readSet(ctx, set, layout)
@@ -53,7 +53,7 @@ func (d *Dir) Read(ctx context.Context, s history.State, layout tree.Layout) (c 
 	if err != nil {
 		return c, fmt.Errorf("drop a damaged state: %w", err)
 	}
-	return c, fmt.Errorf("%w: the card has damaged it", history.ErrNoState)
+	return c, fmt.Errorf("%w: the card has damaged it", packstore.ErrNoState)
 }
 
 func (d *Dir) walkTo(ctx context.Context, number uint64) (_ Content, err error) {

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 )
@@ -29,23 +29,23 @@ func (d *Dir) ListSets() error {
 		return err
 	}
 	numbers := map[string]uint64{}
-	var sets []history.State
+	var sets []packstore.State
 	for _, entry := range entries {
 		at, err := time.Parse(setLayout, entry.Name())
 		if err != nil {
 			continue
 		}
-		s := history.Summary{Number: d.Marks.KeptSets[entry.Name()], Time: at, Reason: history.OwnData, Kept: true, Partial: true}
+		s := packstore.Summary{Number: d.Marks.KeptSets[entry.Name()], Time: at, Reason: packstore.OwnData, Kept: true, Partial: true}
 		if s.Number == 0 {
 			s.Number = d.NextNumber()
 		}
-		if i := slices.IndexFunc(d.sets, func(known history.State) bool { return known.Number == s.Number }); i >= 0 {
+		if i := slices.IndexFunc(d.sets, func(known packstore.State) bool { return known.Number == s.Number }); i >= 0 {
 			s.Size = d.sets[i].Size
 		} else {
 			s.Size = sizeBelow(filepath.Join(d.Path, SetsName, entry.Name()))
 		}
 		numbers[entry.Name()] = s.Number
-		sets = append(sets, history.State{Summary: s})
+		sets = append(sets, packstore.State{Summary: s})
 	}
 	d.sets = sets
 	if maps.Equal(numbers, d.Marks.KeptSets) {

@@ -3,7 +3,7 @@ package intake
 import (
 	"fmt"
 
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
@@ -51,7 +51,7 @@ func (s *Survey) check(archive []Usage) error {
 }
 
 func (s *Survey) checkMemory(archive Usage) error {
-	lists := sum(s.Usage).indexBytes() + archive.indexBytes() + archive.Blocks*history.BlobMemory
+	lists := sum(s.Usage).indexBytes() + archive.indexBytes() + archive.Blocks*packstore.BlobMemory
 	peak := lists + archive.indexBytes() + archive.Entries*changeBytes
 	// Both lists must pass a tree.Budget. The peak comes while the program is stopped, and may take half as much again.
 	share := int64(tree.MemoryShare(s.Memory))

@@ -143,7 +143,7 @@ func (y yielding) holdsBack(set *api.DataSet, now time.Time) bool {
 
 // goesOn reports whether this device is between two turns that it gives. It needs a moment for each new decision.
 func (y yielding) goesOn(set *api.DataSet, now time.Time) bool {
-	return y.holdsBack(set, now.Add(-takeover.Turn))
+	return y.holdsBack(set, now.Add(-takeover.TurnLength))
 }
 
 // decide applies the rules of package takeover, and begins the turn of a device that goes first. The caller holds disk.
@@ -157,10 +157,10 @@ func (r *Replica) decide(set api.DataSet, own takeover.Copy, peers map[string]ta
 		r.turns.Give(yield)
 	}
 	if err == nil {
-		err = takeover.ColdStart{Age: time.Since(v.joined), Witness: v.witness(), Members: members}.Await(set, peers)
+		err = takeover.ColdStart{Age: time.Since(v.joined), KnowsHolder: v.knowsHolder(), Members: members}.Await(set, peers)
 	}
 	if errors.Is(err, takeover.ErrYield) {
-		r.update(func(v *view) { v.yielding = yielding{err, set.Revision, time.Now().Add(takeover.Turn)} })
+		r.update(func(v *view) { v.yielding = yielding{err, set.Revision, time.Now().Add(takeover.TurnLength)} })
 	}
 	return current, err
 }

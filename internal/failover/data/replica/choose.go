@@ -12,7 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
@@ -124,7 +124,7 @@ func (r *Replica) carryOut(ctx context.Context, c chooseRequest) error {
 			return err
 		}
 	}
-	if err := r.putInPlace(ctx, c, set); !errors.Is(err, history.ErrMissingBlock) {
+	if err := r.putInPlace(ctx, c, set); !errors.Is(err, packstore.ErrMissingBlock) {
 		return err
 	}
 	r.verifyState(ctx, c.Point)

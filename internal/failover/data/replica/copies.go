@@ -108,7 +108,7 @@ func (r *Replica) describe(ctx context.Context, _ string, q describeRequest) (De
 		d.Fitness = r.fitness(v)
 		d.Opening = v.opening()
 		d.Looking = looking
-		d.Witness = v.witness()
+		d.Witness = v.knowsHolder()
 		d.Full = store.IsFull(v.broken)
 		d.Roomy = q.Room && r.Space() == store.Roomy
 		d.Waiting = v.yielding.goesOn(v.set, time.Now())

@@ -11,7 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/archive"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
@@ -153,11 +153,11 @@ func (r *Replica) readPage(ctx context.Context, _ string, request pageRequest) (
 		}
 		return err
 	})
-	if errors.Is(err, history.ErrMissingBlock) {
+	if errors.Is(err, packstore.ErrMissingBlock) {
 		_, _ = r.heal(ctx, request.Point, saved.Asked) // or the next attempt has another outline
 	}
 	p.outcome = outcomeOf(err)
-	p.Later = errors.Is(err, history.ErrMissingBlock) || errors.Is(err, context.Canceled)
+	p.Later = errors.Is(err, packstore.ErrMissingBlock) || errors.Is(err, context.Canceled)
 	return p, nil
 }
 

@@ -90,7 +90,7 @@ func (t *tenure) lastingTrouble() string {
 func (t *tenure) feed(id feedID, request followRequest) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	maps.DeleteFunc(t.feeds, func(id feedID, f *feed) bool { return f.ended && !t.tracker.Bound(id.device) })
+	maps.DeleteFunc(t.feeds, func(id feedID, f *feed) bool { return f.ended && !t.tracker.MayBeCurrent(id.device) })
 	switch old := t.feeds[id]; {
 	case t.ctx.Err() != nil:
 		return t.ctx.Err()
@@ -104,7 +104,7 @@ func (t *tenure) feed(id feedID, request followRequest) error {
 		old.stop()
 	}
 	if !id.guest {
-		t.tracker.Met(id.device, request.Copy)
+		t.tracker.NoteCopy(id.device, request.Copy)
 		t.wake()
 	}
 	ctx, stop := context.WithCancel(t.ctx)

@@ -24,15 +24,15 @@ const (
 )
 
 func (r *Replica) findBlocks(ctx context.Context, _ string, wants saved.Wants) (found [][]byte, err error) {
-	err = r.withKeeper(ctx, func(ctx context.Context, k *saved.Keeper) error {
-		found, err = k.Find(ctx, wants)
+	err = r.retryWithSavedStates(ctx, func(ctx context.Context, states *saved.States) error {
+		found, err = states.Find(ctx, wants)
 		return err
 	})
 	return found, err
 }
 
-// withKeeper is withSavedStates for work that can be repeated after a takeover has interrupted it.
-func (r *Replica) withKeeper(ctx context.Context, use func(context.Context, *saved.Keeper) error) error {
+// retryWithSavedStates is withSavedStates for work that can be repeated after a takeover has interrupted it.
+func (r *Replica) retryWithSavedStates(ctx context.Context, use func(context.Context, *saved.States) error) error {
 	for {
 		err := r.withSavedStates(ctx, func(ctx context.Context, s store.Saved) error { return use(ctx, s.States()) })
 		if !errors.Is(err, context.Canceled) || !clock.Sleep(ctx, retryPause) {
@@ -92,8 +92,8 @@ func (r *Replica) wanted(ctx context.Context, number uint64, purpose saved.Purpo
 		ctx, cancel = context.WithTimeout(ctx, healLimit)
 		defer cancel()
 	}
-	err = r.withKeeper(ctx, func(ctx context.Context, k *saved.Keeper) error {
-		wants, err = k.Wanted(ctx, number, purpose)
+	err = r.retryWithSavedStates(ctx, func(ctx context.Context, states *saved.States) error {
+		wants, err = states.Wanted(ctx, number, purpose)
 		return err
 	})
 	return wants, err
@@ -113,7 +113,7 @@ func (r *Replica) fetch(ctx context.Context, wants saved.Wants) (fetched int, er
 		if !due || delivery.Len() == 0 {
 			continue
 		}
-		if err := r.withKeeper(ctx, func(_ context.Context, k *saved.Keeper) error { return k.Supply(delivery) }); err != nil {
+		if err := r.retryWithSavedStates(ctx, func(_ context.Context, states *saved.States) error { return states.Supply(delivery) }); err != nil {
 			return fetched, err
 		}
 		fetched += delivery.Len()

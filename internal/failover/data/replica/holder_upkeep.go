@@ -102,7 +102,7 @@ func (m *holderMaintenance) maintain(ctx context.Context, s *store.Store, v capt
 	due := time.Since(m.maintained) >= maintainEvery
 	if due {
 		m.maintained = time.Now()
-		err = s.States().Expire(ctx)
+		err = s.States().Maintain(ctx)
 	}
 	if v.Number == m.recorded.Number {
 		return err

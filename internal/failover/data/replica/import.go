@@ -13,7 +13,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/failover/data/intake"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
@@ -84,7 +84,7 @@ func Import(ctx context.Context, agent Agent, name, device string, plan *intake.
 	}
 	err = Choose(ctx, agent, name, device, Choice{Point: number})
 	// The person has the archive. If this fails, `data list` shows the state, and `data drop` removes it.
-	_ = Drop(ctx, agent, name, Saved{Device: device, Point: store.Point{Summary: history.Summary{Number: number}}})
+	_ = Drop(ctx, agent, name, Saved{Device: device, Point: store.Point{Summary: packstore.Summary{Number: number}}})
 	return err
 }
 

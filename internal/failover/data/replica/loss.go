@@ -7,7 +7,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/store"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -35,7 +35,7 @@ func (v view) swappedState() uint64 {
 	if v.notes.Swap.Folder == "" || !v.notes.Swap.Vacant.IsZero() {
 		return 0
 	}
-	return v.keptAfter(v.notes.Swap.After, history.Edited)
+	return v.keptAfter(v.notes.Swap.After, packstore.Edited)
 }
 
 // missedState returns the number of the saved state with a write that an earlier release has not copied, or 0.
@@ -43,7 +43,7 @@ func (v view) missedState() uint64 {
 	if v.notes.Missed.File == "" {
 		return 0
 	}
-	return v.keptAfter(v.notes.Missed.After, history.OwnData)
+	return v.keptAfter(v.notes.Missed.After, packstore.OwnData)
 }
 
 // replacedEdit returns the newest saved state with an edit that no person has restored.
@@ -57,7 +57,7 @@ func (v view) replacedEdit() (store.Point, bool) {
 }
 
 // keptAfter passes over a later edit, which has a warning of its own. An empty folder leaves no state to find.
-func (v view) keptAfter(number uint64, reason history.Reason) uint64 {
+func (v view) keptAfter(number uint64, reason packstore.Reason) uint64 {
 	for _, p := range v.points {
 		if p.Number > number && p.Kept && p.Reason == reason && p.Edit == "" {
 			return p.Number

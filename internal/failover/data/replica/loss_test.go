@@ -6,7 +6,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/store"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 )
 
 func TestChangeByAnUnknownWriterIsNotAdvisedForARestore(t *testing.T) {
@@ -20,7 +20,7 @@ func TestChangeByAnUnknownWriterIsNotAdvisedForARestore(t *testing.T) {
 	} {
 		v := view{
 			notes:  origin.Notes{Tag: new(uint64), Swap: c.swap},
-			points: []store.Point{{Summary: history.Summary{Number: 7, Kept: true, Reason: history.Edited, Edit: c.edit}}},
+			points: []store.Point{{Summary: packstore.Summary{Number: 7, Kept: true, Reason: packstore.Edited, Edit: c.edit}}},
 		}
 		got := v.losses("ha", true)
 		if len(got) != 1 || !strings.HasPrefix(got[0].Next, "sudo edgeraft data drop ha --id ") || !strings.Contains(got[0].Text, "data restore ha --id ") {

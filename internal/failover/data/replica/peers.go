@@ -76,8 +76,8 @@ func (v view) comesBack() bool {
 	return v.streamed.IsZero() && v.copy.Version != v.copy.Version.Live()
 }
 
-// witness is as in takeover.Peer.
-func (v view) witness() bool { return v.sealed || !v.comesBack() }
+// knowsHolder is as in takeover.Peer.
+func (v view) knowsHolder() bool { return v.sealed || !v.comesBack() }
 
 // askPeer repeats the question while a device looks at its folders. If that does not end, its last look counts.
 func (r *Replica) askPeer(ctx context.Context, device string, token uint64, timeout time.Duration) (takeover.Peer, bool) {
@@ -85,7 +85,7 @@ func (r *Replica) askPeer(ctx context.Context, device string, token uint64, time
 	for began := time.Now(); answered && d.Looking && time.Since(began) < lookLimit; {
 		d, answered = r.askOnce(ctx, device, token, peerTimeout)
 	}
-	return takeover.Peer{Copy: d.Copy, Fitness: d.Fitness, Starting: d.Opening, Waiting: d.Waiting, Full: d.Full, Witness: d.Witness}, answered
+	return takeover.Peer{Copy: d.Copy, Fitness: d.Fitness, Starting: d.Opening, Waiting: d.Waiting, DiskFull: d.Full, KnowsHolder: d.Witness}, answered
 }
 
 // askOnce also asks the agent of the device, which knows why its wrapper is silent. One that has ended is Unfit,

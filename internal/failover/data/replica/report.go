@@ -13,7 +13,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/capture"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/store"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
@@ -134,7 +134,7 @@ func (v view) historyTrouble() string {
 			format.Size(uint64(v.migration/step+1)*step))
 	case time.Since(v.notes.ShortenedAt) < shortenedFor:
 		return "restore points have ended early or lost removed files, because the device had too little room"
-	case lacking >= 0 && v.points[lacking].Reason == history.Unreadable:
+	case lacking >= 0 && v.points[lacking].Reason == packstore.Unreadable:
 		return "the card has destroyed a saved state, which is listed until you drop it"
 	case lacking >= 0:
 		return "a saved state is only for export, because it has lost a part of " + format.Printable(v.points[lacking].Lacks)
@@ -169,10 +169,10 @@ func (r *Replica) missingFolder(broken error) string {
 
 // needsReminder is false for old stock files, so that the data of a person stands out. An edit has a warning of its own.
 func needsReminder(p store.Point) bool {
-	if p.Reason == history.Unreadable {
+	if p.Reason == packstore.Unreadable {
 		return false
 	}
-	return p.Kept && p.Edit == "" && (p.Reason != history.Initial || time.Since(p.Made) < initialFor)
+	return p.Kept && p.Edit == "" && (p.Reason != packstore.Initial || time.Since(p.Made) < initialFor)
 }
 
 func (v view) leftOut() (notes []string) {
@@ -198,7 +198,7 @@ func (v view) damage() string {
 		return "its card has changed " + file + " without a write; the copy waits for a repair, and the card should be replaced"
 	case time.Since(v.notes.DamagedAt) < damagedFor:
 		return "its card has changed " + file + " without a write; the copy is in use again, but the card should be replaced"
-	case slices.ContainsFunc(v.points, func(p store.Point) bool { return p.Reason == history.Suspect && p.Kept }):
+	case slices.ContainsFunc(v.points, func(p store.Point) bool { return p.Reason == packstore.Suspect && p.Kept }):
 		return "the holder has lost or changed files, perhaps by a fault of its card: " + format.Printable(v.notes.Suspect) + "; this device keeps them as they were"
 	}
 	return ""
@@ -228,7 +228,7 @@ func (t *tenure) progress() (all map[string]api.DataProgress, trouble error) {
 	for id, f := range t.feeds {
 		switch lag, confirmed := t.tracker.Behind(id.device, now); {
 		case id.guest:
-		case confirmed && (t.tracker.Bound(id.device) || lag <= t.MaxLoss()/2):
+		case confirmed && (t.tracker.MayBeCurrent(id.device) || lag <= t.MaxLoss()/2):
 			all[id.device] = f.gauge.following(lag, now)
 		case f.ended || now.Sub(f.heard) >= silentFor:
 		case errors.Is(t.trouble, errNoRecentVersion): // nothing is sent before the next start

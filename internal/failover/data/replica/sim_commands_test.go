@@ -14,7 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/failover/data/export"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/sys/spool"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -138,7 +138,7 @@ func (w *world) restore(y *way, meanwhile func()) error {
 }
 
 func lostBlocks(err error) bool {
-	return strings.Contains(err.Error(), "has lost a part of") || strings.Contains(err.Error(), history.ErrMissingBlock.Error())
+	return strings.Contains(err.Error(), "has lost a part of") || strings.Contains(err.Error(), packstore.ErrMissingBlock.Error())
 }
 
 // export types `data export` for the running program. It returns nil after a failure that has a reason.

@@ -23,7 +23,7 @@ const stepsPerSeed = 20
 //
 //  1. Damage never spreads, and a warning names the card.
 //  2. A saved state has existed, can be restored, and ends only for a reason. A failed restore changes nothing.
-//     One that borrows nothing keeps its ID and its bytes, unless the card damages the history itself. Any other loses
+//     One that borrows nothing keeps its ID and its bytes, unless the card damages the packs themselves. Any other loses
 //     only what the local program, a person or the card has changed. An export names each file that it lacks.
 //  3. A standby that is shown as ready can take over.
 //  4. A failover loses no more than the bound, and a planned move nothing.
@@ -85,7 +85,7 @@ func (c *campaign) run() {
 		steps = append(steps, slices.Repeat([]func(){c.flipAny}, 1+c.rand.IntN(8))...)
 	} else if !c.ext4 && c.chance(2) {
 		c.badCard = pick(c.world, c.devices)
-		steps = append(steps, slices.Repeat([]func(){c.flipHistory}, 2+c.rand.IntN(6))...)
+		steps = append(steps, slices.Repeat([]func(){c.flipPacks}, 2+c.rand.IntN(6))...)
 	}
 	if !c.ext4 && c.chance(2) {
 		steps = append(steps, c.fillAndFailOver, c.fillAndFailOver)
@@ -287,7 +287,7 @@ func (c *campaign) flipAny() {
 	}
 }
 
-func (c *campaign) flipHistory() { c.flipAnyBelow(c.badCard, c.badCard.private+"/history") }
+func (c *campaign) flipPacks() { c.flipAnyBelow(c.badCard, c.badCard.private+"/history") }
 
 // flipAndRead damages a standby's file, and then makes the standby read it.
 func (c *campaign) flipAndRead() {

@@ -14,7 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 )
 
 // ways is the judge of rule 2. It follows each saved state from its first listing to its end.
@@ -76,7 +76,7 @@ func (w *world) look() []*way {
 	}
 	w.must(w.command(on, list, nil))
 	now := time.Now()
-	for _, saved := range replica.History(copies) {
+	for _, saved := range replica.AllSaved(copies) {
 		name := fmt.Sprint(saved.DeviceName, saved.Number, saved.Time.Sub(w.began))
 		y := w.ways.known[name]
 		isNew := y == nil
@@ -134,7 +134,7 @@ func (w *world) examine(y *way) (lacking []string, exported bool) {
 		}
 		return nil, false
 	}
-	if slices.Contains(lacking, history.UnnamedFiles) {
+	if slices.Contains(lacking, packstore.UnnamedFiles) {
 		if len(y.device.historyFlips) < 2 {
 			w.fail("rule 9: one flip has cost %v a part of its list", y)
 		}
@@ -152,7 +152,7 @@ func (w *world) examine(y *way) (lacking []string, exported bool) {
 		y.complete = len(lacking) == 0
 	}
 	// What a repair replaces is saved as it is, and so are the files of a holder that did not hand over.
-	asFound := y.device.flipped && slices.Contains([]history.Reason{history.Damaged, history.Failover, history.Replaced, history.OwnData}, y.Reason)
+	asFound := y.device.flipped && slices.Contains([]packstore.Reason{packstore.Damaged, packstore.Failover, packstore.Replaced, packstore.OwnData}, y.Reason)
 	if damage := w.judge.inexcusable(s); damage != "" && !asFound {
 		w.fail("rule 1: in %v, %s", y, damage)
 	}
@@ -198,7 +198,7 @@ func (w *world) judgeEnd(y *way) {
 	w.note("%v is gone", y)
 	d := y.device
 	switch {
-	case y.dropped || y.Reason == history.Imported: // the import drops its own state
+	case y.dropped || y.Reason == packstore.Imported: // the import drops its own state
 	case !y.Kept && !d.tightSince.IsZero() && w.warnsSince(d, api.WarningDataHistory, y.lastSeen):
 	case d.flipsOf(fmt.Sprintf("%016d.state", y.Number)) > 1 && w.warnsSince(d, api.WarningDataDamaged, y.lastSeen): // both of its copies
 	default:

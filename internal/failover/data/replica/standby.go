@@ -208,7 +208,7 @@ func (s *standby) maintain(ctx context.Context, v view) error {
 			v.unwatchable = unwatchable
 			v.setAside = setAside
 		})
-		return st.States().Expire(ctx)
+		return st.States().Maintain(ctx)
 	})
 	s.nextMaintain = time.Now().Add(max(maintainEvery, maintainShare*took))
 	return err

@@ -142,7 +142,7 @@ func leavesToOthers(found store.Inspection, set api.DataSet, peers map[string]ta
 	}
 	return slices.ContainsFunc(set.Current, func(device string) bool {
 		peer, answered := peers[device]
-		mayHaveCopy := !answered || peer.Starting || peer.Full || (peer.Whole && peer.ID == set.ID)
+		mayHaveCopy := !answered || peer.Starting || peer.DiskFull || (peer.Whole && peer.ID == set.ID)
 		return device != set.Device && mayHaveCopy
 	})
 }

@@ -299,7 +299,7 @@ func (t *tenure) finish(ctx context.Context) (last store.Commit, shared bool) {
 	var current []string
 	var alone bool
 	t.locked(func() {
-		t.tracker.End(time.Now())
+		t.tracker.NoteEnd(time.Now())
 		current = t.set.Current
 		alone = len(current) < 2 && len(t.feeds) == 0
 	})
@@ -327,7 +327,7 @@ func (t *tenure) finish(ctx context.Context) (last store.Commit, shared bool) {
 	for began := time.Now(); err == nil && ctx.Err() == nil && t.awaits(current, name, time.Since(began)); {
 		clock.Sleep(ctx, handPoll)
 	}
-	t.locked(func() { t.tracker.Finish(name) })
+	t.locked(func() { t.tracker.NoteLastVersion(name) })
 	t.wake()
 	for ctx.Err() == nil {
 		if change, needed := t.proposal(); !needed {

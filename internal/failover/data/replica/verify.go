@@ -146,13 +146,13 @@ type verifyRun struct {
 
 func (run *verifyRun) readAll(ctx context.Context, wanted func(store.Point) bool) error {
 	var points []store.Point
-	err := run.inSteps(ctx, func(_ context.Context, k *saved.Keeper) (bool, error) {
-		points = slices.DeleteFunc(k.Points(), func(p store.Point) bool { return !wanted(p) })
+	err := run.inSteps(ctx, func(_ context.Context, states *saved.States) (bool, error) {
+		points = slices.DeleteFunc(states.Points(), func(p store.Point) bool { return !wanted(p) })
 		run.result.States = len(points)
 		for _, p := range points {
-			run.result.Expected = max(run.result.Expected, k.Usage().Bytes+p.Borrowed)
+			run.result.Expected = max(run.result.Expected, states.Usage().Bytes+p.Borrowed)
 		}
-		return k.CheckPacks(&run.check)
+		return states.CheckPacks(&run.check)
 	})
 	if err != nil {
 		return err
@@ -167,7 +167,9 @@ func (run *verifyRun) readAll(ctx context.Context, wanted func(store.Point) bool
 }
 
 func (run *verifyRun) readState(ctx context.Context, number uint64) error {
-	err := run.inSteps(ctx, func(ctx context.Context, k *saved.Keeper) (bool, error) { return k.CheckLoans(ctx, &run.check, number) })
+	err := run.inSteps(ctx, func(ctx context.Context, states *saved.States) (bool, error) {
+		return states.CheckLoans(ctx, &run.check, number)
+	})
 	if err != nil {
 		return err
 	}
@@ -178,8 +180,8 @@ func (run *verifyRun) readState(ctx context.Context, number uint64) error {
 	} else if err != nil {
 		return err
 	}
-	return run.withKeeper(ctx, func(ctx context.Context, k *saved.Keeper) error {
-		reader, err := k.OpenSnapshot(ctx, number)
+	return run.retryWithSavedStates(ctx, func(ctx context.Context, states *saved.States) error {
+		reader, err := states.OpenSnapshot(ctx, number)
 		if err != nil {
 			return err
 		}
@@ -192,12 +194,12 @@ func (run *verifyRun) readState(ctx context.Context, number uint64) error {
 }
 
 // inSteps leaves the store to the stream for half of the time.
-func (run *verifyRun) inSteps(ctx context.Context, step func(context.Context, *saved.Keeper) (done bool, err error)) error {
+func (run *verifyRun) inSteps(ctx context.Context, step func(context.Context, *saved.States) (done bool, err error)) error {
 	for done := false; !done; {
 		var took time.Duration
-		err := run.withKeeper(ctx, func(ctx context.Context, k *saved.Keeper) (err error) {
+		err := run.retryWithSavedStates(ctx, func(ctx context.Context, states *saved.States) (err error) {
 			began := time.Now()
-			done, err = step(ctx, k)
+			done, err = step(ctx, states)
 			took = time.Since(began)
 			return err
 		})

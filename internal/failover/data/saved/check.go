@@ -6,27 +6,29 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
-// A step of a Check reads for upkeepFor, and for checkShare times as long as it took to open its state.
+// One step of a Check reads for upkeepFor, plus checkShare times as long as it took to open its state. Opening a large
+// state would otherwise use up each step.
 const checkShare = 4
 
-// Check is the progress of a read of saved states, which takes several steps so that the stream can go on between them.
-// It reads what the states share only once. The zero value is ready.
+// Check is the progress of reading all saved states for `data verify`. The reading takes several steps, so that
+// replication can go on between them. Blocks that states share are read only once. The zero value is ready for use.
 type Check struct {
-	Bytes    int64 // read so far
+	// Bytes is the amount that has been read so far.
+	Bytes    int64
 	nextPack uint32
 	read     map[segment]bool
 }
 
-// segment is a range of the blocks of a file, with some content.
+// segment identifies a range of the blocks of a file, together with its content.
 type segment struct{ path, number, sum uint64 }
 
-// CheckPacks is the next step of the read of all that the history stores.
-func (k *Keeper) CheckPacks(c *Check) (done bool, err error) {
-	next, read, err := k.history.Audit(c.nextPack)
+// CheckPacks takes the next step of reading all packs and the files of all states.
+func (st *States) CheckPacks(c *Check) (done bool, err error) {
+	next, read, err := st.packs.Audit(c.nextPack)
 	if err != nil {
 		return false, fmt.Errorf("check the packs: %w", err)
 	}
@@ -35,17 +37,17 @@ func (k *Keeper) CheckPacks(c *Check) (done bool, err error) {
 		c.nextPack = next
 		return false, nil
 	}
-	if err := k.trash.List(); err != nil {
+	if err := st.trash.List(); err != nil {
 		return false, err
 	}
-	return true, k.history.AuditStates()
+	return true, st.packs.AuditStates()
 }
 
-// CheckLoans is the next step of the read of the blocks that a state does not have in the packs. Afterwards,
-// OpenSnapshot knows which files it lacks.
-func (k *Keeper) CheckLoans(ctx context.Context, c *Check, number uint64) (done bool, err error) {
+// CheckLoans takes the next step of reading the blocks that a state borrows. Afterwards, OpenSnapshot knows which files
+// the state lacks.
+func (st *States) CheckLoans(ctx context.Context, c *Check, number uint64) (done bool, err error) {
 	began := time.Now()
-	reader, err := k.OpenSnapshot(ctx, number)
+	reader, err := st.OpenSnapshot(ctx, number)
 	if err != nil {
 		return false, err
 	}
@@ -74,12 +76,12 @@ func (c *Check) readSegment(reader *SnapshotReader, p string, e *tree.Entry, i i
 	}
 	var block tree.Block
 	for n := range e.Hashes.Filled(i*tree.SegmentBlocks, min((i+1)*tree.SegmentBlocks, tree.Blocks(e.Size))) {
-		if reader.keeper.history.Has(e.Hashes.At(n)) {
+		if reader.states.packs.Has(e.Hashes.At(n)) {
 			continue
 		}
 		c.read[at] = true
 		c.Bytes += tree.BlockSize
-		if err := reader.Read(p, n, &block); err != nil && !errors.Is(err, history.ErrMissingBlock) {
+		if err := reader.Read(p, n, &block); err != nil && !errors.Is(err, packstore.ErrMissingBlock) {
 			return err
 		}
 	}

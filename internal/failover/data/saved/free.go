@@ -5,46 +5,50 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved/retention"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved/trash"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
-// Need is room that new data lacks.
+// Need describes the room that new data lacks.
 type Need struct {
-	Dir    string // on the disk that lacks it
-	Bytes  int64
-	Level  retention.Level
-	Spared *tree.Index // whose blocks stay, or nil
+	// Dir is any directory on the disk that lacks the room.
+	Dir   string
+	Bytes int64
+	Level retention.Level
+	// Pinned has blocks that must stay in the packs, or is nil.
+	Pinned *tree.Index
 }
 
-// Each Free reads all lists. So it frees at least these parts of the ordinary points and of the trash.
+// Each call of Free reads the lists of all states, which is slow. So it frees at least one part in leastOfPoints of the
+// points, or one part in leastOfTrash of the trash.
 const (
 	leastOfPoints = 8
 	leastOfTrash  = 64
 )
 
 // Freeable returns the bytes that the restore points and their trash take on the disk of a directory.
-func (k *Keeper) Freeable(dir string) int64 {
-	if k.Migrating() {
+func (st *States) Freeable(dir string) int64 {
+	if st.Migrating() {
 		return 0
 	}
-	bytes := k.trash.Taken(dir).Bytes
-	if k.hasPacksOn(dir) {
-		bytes += k.PointBytes()
+	bytes := st.trash.Taken(dir).Bytes
+	if st.hasPacksOn(dir) {
+		bytes += st.PointBytes()
 	}
 	return bytes
 }
 
-func (k *Keeper) hasPacksOn(dir string) bool {
-	return tree.MountOf(dir) == tree.MountOf(k.config.Shown)
+func (st *States) hasPacksOn(dir string) bool {
+	return tree.MountOf(dir) == tree.MountOf(st.config.Shown)
 }
 
-// Free gives up room as far as it can, and returns the bytes that are still missing. The ways back from unreplaced
-// removals go last, or files that come and go would take their room although the data does not grow.
-func (k *Keeper) Free(ctx context.Context, need Need) (missing int64, err error) {
-	f := freeing{Keeper: k, Need: need}
+// Free gives up points and removed files until it has freed the room, and returns the bytes that are still missing. The
+// package comment gives the order. What undoes an unreplaced removal goes last, or files that come and go would take
+// its room although the data does not grow.
+func (st *States) Free(ctx context.Context, need Need) (missing int64, err error) {
+	f := freeing{States: st, Need: need}
 	f.goal = f.taken() - need.Bytes
 	if err := f.endPoints(ctx, retention.Shortage{Level: retention.Tidy}); err != nil {
 		return 0, err
@@ -61,10 +65,11 @@ func (k *Keeper) Free(ctx context.Context, need Need) (missing int64, err error)
 	return f.missing(), nil
 }
 
-// freeing is one call of Free. Each of its steps does nothing once the goal is reached.
+// freeing is the state of one call of Free. Each of its steps does nothing once the goal is reached.
 type freeing struct {
-	*Keeper
+	*States
 	Need
+	// goal is what the packs and the trash may take together afterwards.
 	goal int64
 }
 
@@ -76,7 +81,7 @@ func (f freeing) endPoints(ctx context.Context, short retention.Shortage) error 
 		return nil
 	}
 	goal := f.Usage().Bytes - max(f.missing(), f.PointBytes()/leastOfPoints)
-	return f.shrink(ctx, history.Cleaning{Lender: history.Lender{Index: f.Spared}, Goal: goal, Urgent: true}, short)
+	return f.shrink(ctx, packstore.Cleaning{Lender: packstore.Lender{Index: f.Pinned}, Goal: goal, Urgent: true}, short)
 }
 
 func (f freeing) trim(spared func(trash.File) bool) error {
@@ -86,44 +91,46 @@ func (f freeing) trim(spared func(trash.File) bool) error {
 	return f.TrimTrash(f.Dir, trash.Amount{Bytes: max(f.missing(), f.trash.Taken(f.Dir).Bytes/leastOfTrash)}, spared)
 }
 
-// giveUpRemovals takes the replaced ones first, and then the others from the newest on, as growing data would reach their
-// sizes. It leaves the oldest.
+// giveUpRemovals first gives up all that no unreplaced removal needs. It then gives up the unreplaced removals from the
+// newest on, which is the order in which growing data would replace them. It leaves the oldest one.
 func (f freeing) giveUpRemovals(ctx context.Context) error {
 	if f.missing() == 0 {
 		return nil
 	}
-	ways := &waysBack{files: map[trash.File]uint64{}}
+	protected := &removalPoints{files: map[trash.File]uint64{}}
 	for _, point := range f.unreplaced() {
-		if err := f.addWayBack(ctx, ways, point); err != nil {
+		if err := f.addRemovalPoint(ctx, protected, point); err != nil {
 			return fmt.Errorf("find the files of a removal: %w", err)
 		}
 	}
-	for ; len(ways.points) > 0; ways.points = ways.points[:len(ways.points)-1] {
-		if err := f.trim(ways.needs); err != nil {
+	for ; len(protected.points) > 0; protected.points = protected.points[:len(protected.points)-1] {
+		if err := f.trim(protected.needs); err != nil {
 			return err
 		}
-		if err := f.endPoints(ctx, retention.Shortage{Level: retention.Pressing, Spared: ways.points}); err != nil {
+		if err := f.endPoints(ctx, retention.Shortage{Level: retention.Pressing, Spared: protected.points}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// wayPause follows a MakeWay that could not free enough.
-const wayPause = 10 * time.Minute
+// freeRetryPause is the pause after a FreeForProgram that could not free enough.
+const freeRetryPause = 10 * time.Minute
 
-// MakeWay is Free for a program that writes to the disk itself. It gives up nothing for a small gain.
-func (k *Keeper) MakeWay(ctx context.Context, dir string, bytes int64) error {
-	inVain := time.Now().Before(k.upkeep.nextWay) && k.trash.Taken(dir).Files == 0
-	if inVain || k.Freeable(dir) < bytes/leastOfPoints {
+// FreeForProgram is Free for a program that writes to the disk itself. It gives up nothing if that would free only a
+// small part of what is needed.
+func (st *States) FreeForProgram(ctx context.Context, dir string, bytes int64) error {
+	inVain := time.Now().Before(st.upkeep.nextFree) && st.trash.Taken(dir).Files == 0
+	if inVain || st.Freeable(dir) < bytes/leastOfPoints {
 		return nil
 	}
-	if k.importing != nil || k.chosen() != 0 { // those may use the reserve for a moment
+	// An import or a restore may itself use the reserve for a moment, which is no reason to end points.
+	if st.importing != nil || st.chosen() != 0 {
 		return nil
 	}
-	missing, err := k.Free(ctx, Need{Dir: dir, Bytes: bytes, Level: retention.Pressing})
+	missing, err := st.Free(ctx, Need{Dir: dir, Bytes: bytes, Level: retention.Pressing})
 	if missing > 0 {
-		k.upkeep.nextWay = time.Now().Add(wayPause)
+		st.upkeep.nextFree = time.Now().Add(freeRetryPause)
 	}
 	return err
 }

@@ -9,44 +9,46 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
-// Import is a state that arrives from outside. It becomes a kept state.
+// Import is a state that arrives from an archive. It becomes a kept state.
 type Import struct {
-	keeper *Keeper
-	state  history.State
+	states *States
+	state  packstore.State
 	edit   tree.Editor
 	budget tree.Budget
-	last   string // the path of the last operation
+	// last is the path of the last operation.
+	last string
 }
 
-// BeginImport replaces an unfinished import. The caller must call Close.
-func (k *Keeper) BeginImport() *Import {
-	state := history.State{
-		Summary: history.Summary{Time: time.Now(), Reason: history.Imported, Kept: true},
-		Lineage: cmp.Or(k.host.Content().Lineage, rand.Text()), Folders: k.config.Layout.Dirs,
+// BeginImport begins an import, and interrupts any unfinished one. The caller must call Close.
+func (st *States) BeginImport() *Import {
+	state := packstore.State{
+		Summary: packstore.Summary{Time: time.Now(), Reason: packstore.Imported, Kept: true},
+		Lineage: cmp.Or(st.host.Content().Lineage, rand.Text()), Folders: st.config.Layout.Dirs,
 	}
-	i := &Import{keeper: k, state: state, edit: tree.Editor{Index: new(tree.Index)}}
-	k.importing = i
+	i := &Import{states: st, state: state, edit: tree.Editor{Index: new(tree.Index)}}
+	st.importing = i
 	return i
 }
 
-// Add takes the next operations: a Put for each entry, and whole blocks. A later entry replaces an earlier one.
+// Add takes the next operations: a Put for each entry, and writes of whole blocks. A later entry replaces an earlier
+// one with the same path.
 func (i *Import) Add(ops []tree.Op) error {
-	k := i.keeper
-	if k.importing != i {
+	st := i.states
+	if st.importing != i {
 		return errors.New("the import was interrupted")
 	}
-	if k.host.Room() <= 0 {
+	if st.host.Room() <= 0 {
 		return ErrFull
 	}
 	defer i.edit.End()
 	key := tree.KeyOf(i.state.Lineage)
 	var block tree.Block
 	for _, op := range ops {
-		if op.Verb > tree.Write || op.Offset%tree.BlockSize != 0 || !k.config.Folders.Covers(op.Path) {
+		if op.Verb > tree.Write || op.Offset%tree.BlockSize != 0 || !st.config.Folders.Covers(op.Path) {
 			return tree.ErrMalformed
 		}
 		e := i.edit.Open(op.Path)
@@ -61,7 +63,7 @@ func (i *Import) Add(ops []tree.Op) error {
 			clear(block[copy(block[:], op.Data):])
 			hash := key.Hash(&block)
 			e.Hashes.Set(op.Offset/tree.BlockSize, hash)
-			if err := k.history.Add(hash, &block); err != nil {
+			if err := st.packs.Add(hash, &block); err != nil {
 				return err
 			}
 		}
@@ -69,22 +71,23 @@ func (i *Import) Add(ops []tree.Op) error {
 	return tree.CheckSize(i.edit.Index.Len(), i.edit.Index.Size())
 }
 
-// Finish returns the number of the new state.
+// Finish saves the state, and returns its number.
 func (i *Import) Finish() (uint64, error) {
-	i.keeper.addMissingDirs(i.edit.Index)
-	return i.keeper.save(i.state, i.edit.Index, nil)
+	i.states.addMissingDirs(i.edit.Index)
+	return i.states.save(i.state, i.edit.Index, nil)
 }
 
-// Close has the next Expire remove what is unfinished.
+// Close ends the import. The next Maintain frees the blocks of an import that was not finished.
 func (i *Import) Close() {
-	_ = i.keeper.history.Flush() // after an error it is gone already
-	i.keeper.importing = nil
-	i.keeper.ledger.cleanSoon()
+	// After an error the unflushed blocks are gone, which is all that Close needs.
+	_ = i.states.packs.Flush()
+	i.states.importing = nil
+	i.states.ledger.cleanSoon()
 }
 
-// addMissingDirs completes a state that names only its files. A directory gets the owner and the mode of the
-// present one, or else of its parent.
-func (k *Keeper) addMissingDirs(index *tree.Index) {
+// addMissingDirs completes a state that names only its files. A directory gets the owner and the mode of the present
+// directory at its path, or else those of its parent.
+func (st *States) addMissingDirs(index *tree.Index) {
 	missing := map[string]bool{}
 	for p := range index.Paths() {
 		for !tree.IsRoot(p) {
@@ -95,8 +98,9 @@ func (k *Keeper) addMissingDirs(index *tree.Index) {
 	}
 	for _, p := range slices.Sorted(maps.Keys(missing)) {
 		var model *tree.Entry
-		if k.config.Folders.Covers(p) {
-			model, _ = k.config.Folders.Stat(p) // after an error it is like a missing one
+		if st.config.Folders.Covers(p) {
+			// A directory that cannot be read is treated like a missing one.
+			model, _ = st.config.Folders.Stat(p)
 		}
 		if !model.Is(tree.Dir) {
 			model = cmp.Or(index.Get(path.Dir(p)), &tree.Entry{Meta: tree.Meta{Kind: tree.Dir, Mode: 0o700}})

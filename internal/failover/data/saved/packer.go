@@ -7,17 +7,17 @@ import (
 	"math"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
-// Effort limits the packing for which somebody waits. It ends when both limits are reached.
+// Effort limits the packing for which somebody waits. Packing ends only when both the bytes and the time are used up.
 type Effort struct {
 	bytes int64
 	time  time.Duration
 }
 
-// The efforts.
+// Each effort is named for what waits for the packing.
 var (
 	InBackground = Effort{4 << 20, 500 * time.Millisecond}
 	BeforeReplay = Effort{32 << 20, time.Second}
@@ -37,19 +37,22 @@ func (e DamageError) Error() string { return fmt.Sprintf("%.200q has changed wit
 // readBlock fills b with block n of a file.
 type readBlock func(p string, n int64, b *tree.Block) error
 
-// packer adds the blocks of some files to the history, in one or several steps.
+// packer adds the blocks of some files to the packs, in one or several steps.
 type packer struct {
-	history *history.History
-	index   *tree.Index
-	paths   []string // that are left
-	block   int64    // in the first of them
-	skip    func(p string, n int64, hash uint64) bool
+	packs *packstore.Store
+	index *tree.Index
+	// paths has the files that are left.
+	paths []string
+	// block is the next block of the first of those files.
+	block int64
+	skip  func(p string, n int64, hash uint64) bool
 }
 
-// run fails with ErrFull when the history has grown by room. What it has added is durable, also after an error of read.
+// run packs blocks up to a limit. It fails with ErrFull when the packs have grown by room. What it has added is
+// durable, also after an error of read.
 func (job *packer) run(ctx context.Context, read readBlock, room int64, limit Effort) (err error) {
-	defer func() { err = cmp.Or(job.history.Flush(), err) }()
-	ceiling := job.history.Usage().Bytes + room
+	defer func() { err = cmp.Or(job.packs.Flush(), err) }()
+	ceiling := job.packs.Usage().Bytes + room
 	began := time.Now()
 	var block tree.Block
 	for len(job.paths) > 0 {
@@ -64,13 +67,13 @@ func (job *packer) run(ctx context.Context, read readBlock, room int64, limit Ef
 				return ctx.Err()
 			case limit.bytes <= 0 && time.Since(began) >= limit.time:
 				return nil
-			case job.history.Usage().Bytes >= ceiling:
+			case job.packs.Usage().Bytes >= ceiling:
 				return ErrFull
 			}
 			if err := read(p, job.block, &block); err != nil {
 				return err
 			}
-			if err := job.history.Add(hash, &block); err != nil {
+			if err := job.packs.Add(hash, &block); err != nil {
 				return err
 			}
 			limit.bytes -= tree.BlockSize
@@ -82,9 +85,10 @@ func (job *packer) run(ctx context.Context, read readBlock, room int64, limit Ef
 	return nil
 }
 
-// packFolders runs a packer whose index describes the folders, with the key of this ID.
-func (k *Keeper) packFolders(ctx context.Context, job *packer, id string, room int64, limit Effort) error {
-	files := tree.BlockReader{Folders: k.config.Folders}
+// packFolders runs a packer on the files of the folders. Each block is checked against the packer's index, with the key
+// of this ID, so that damage does not get into the packs.
+func (st *States) packFolders(ctx context.Context, job *packer, id string, room int64, limit Effort) error {
+	files := tree.BlockReader{Folders: st.config.Folders}
 	defer files.Close()
 	key := tree.KeyOf(id)
 	return job.run(ctx, func(p string, n int64, b *tree.Block) error {
@@ -106,26 +110,28 @@ type Blocks struct {
 	Wanted  func(p string, n int64) bool
 }
 
-// PackBlocks packs blocks that are about to be overwritten. It fails with ErrFull beyond room.
-func (k *Keeper) PackBlocks(ctx context.Context, b Blocks, room int64) error {
-	k.upkeep.grown = true
-	job := packer{history: k.history, index: b.Index, paths: b.Index.SortedPaths(), skip: func(p string, n int64, hash uint64) bool {
-		return !b.Wanted(p, n) || k.history.Sound(hash)
+// PackBlocks packs blocks that are about to be overwritten. It fails with ErrFull if they take more than room.
+func (st *States) PackBlocks(ctx context.Context, b Blocks, room int64) error {
+	st.upkeep.grown = true
+	job := packer{packs: st.packs, index: b.Index, paths: b.Index.SortedPaths(), skip: func(p string, n int64, hash uint64) bool {
+		// The packs' copy is about to be the only one, so it is read and not just looked up.
+		return !b.Wanted(p, n) || st.packs.HasIntact(hash)
 	}}
-	return k.packFolders(ctx, &job, b.Lineage, room, toTheEnd)
+	return st.packFolders(ctx, &job, b.Lineage, room, toTheEnd)
 }
 
-// Rescue packs blocks that are about to be overwritten, and whose hashes are not known, for all states that borrow.
+// Rescue packs blocks that are about to be overwritten, and whose hashes are not known. It stores each block under the
+// key of every lineage that has a state which borrows.
 type Rescue struct {
-	history *history.History
+	packs   *packstore.Store
 	keys    []tree.Key
 	ceiling int64
 }
 
-// BeginRescue returns one that may take so many bytes. The caller must call Finish before it overwrites anything.
-func (k *Keeper) BeginRescue(room int64) Rescue {
-	r := Rescue{history: k.history, ceiling: k.Usage().Bytes + room}
-	for lineage := range k.BorrowedKeys() {
+// BeginRescue returns a Rescue that may take room bytes. The caller must call Finish before it overwrites anything.
+func (st *States) BeginRescue(room int64) Rescue {
+	r := Rescue{packs: st.packs, ceiling: st.Usage().Bytes + room}
+	for lineage := range st.BorrowedKeys() {
 		r.keys = append(r.keys, tree.KeyOf(lineage))
 	}
 	return r
@@ -134,10 +140,10 @@ func (k *Keeper) BeginRescue(room int64) Rescue {
 // Add takes one block, or fails with ErrFull.
 func (r Rescue) Add(block *tree.Block) error {
 	for _, key := range r.keys {
-		if r.history.Usage().Bytes >= r.ceiling {
+		if r.packs.Usage().Bytes >= r.ceiling {
 			return ErrFull
 		}
-		if err := r.history.Add(key.Hash(block), block); err != nil {
+		if err := r.packs.Add(key.Hash(block), block); err != nil {
 			return err
 		}
 	}
@@ -145,78 +151,86 @@ func (r Rescue) Add(block *tree.Block) error {
 }
 
 // Finish makes the blocks durable.
-func (r Rescue) Finish() error { return r.history.Flush() }
+func (r Rescue) Finish() error { return r.packs.Flush() }
 
-// A takeover waits for CheckNewest, so that ends at the first of these limits.
+// A takeover waits for CheckNewest, which therefore ends at the first of these limits.
 const (
 	checkNewestBytes = 32 << 20
 	checkNewestFor   = 250 * time.Millisecond
 )
 
 // CheckNewest reads the packs' copy of the files that the program is most likely to overwrite, so that PackAhead can
-// still replace a damaged one.
-func (k *Keeper) CheckNewest() (damaged bool) {
-	index := k.host.Content().Index
+// still replace a damaged block. It reports whether damage is known.
+func (st *States) CheckNewest() (damaged bool) {
+	index := st.host.Content().Index
 	began := time.Now()
-	defer k.history.ForgetChecks()
+	defer st.packs.ForgetChecks()
 	for _, p := range index.NewestFiles(checkNewestBytes) {
 		for _, hash := range index.Get(p).Blocks() {
 			if time.Since(began) >= checkNewestFor {
-				return k.backlog.damaged
+				return st.backlog.damaged
 			}
-			k.history.Sound(hash)
+			st.packs.HasIntact(hash)
 		}
 	}
-	return k.backlog.damaged
+	return st.backlog.damaged
 }
 
-// backlog is the work of giving the folders a copy in the packs, so that their next saved state stands alone.
+// backlog is the remaining work of copying the folders into the packs, so that their next saved state borrows as little
+// as possible. The zero value makes PackAhead plan the work anew.
 type backlog struct {
 	packer
-	lent    map[string]bool
-	quota   int64 // for which lent was chosen
-	damaged bool  // the packs have lost blocks that it has passed
-	stalled bool  // it waits for room, or for the next version
-	// expected is the number of bytes that PackArrival still takes. Whatever resets the backlog, such as a lack of room, ends that.
+	// lent has the files that do not fit into quota, and that the next point therefore borrows.
+	lent  map[string]bool
+	quota int64
+	// damaged means that the packs have lost blocks, which the packer may have passed already.
+	damaged bool
+	// stalled means that the last packing has failed, so the work waits for room or for the next version.
+	stalled bool
+	// expected is the number of bytes that PackArrival still takes. Whatever resets the backlog, such as a lack of
+	// room, also ends that.
 	expected int64
 }
 
-// ExpectCopy announces a first copy of so many bytes, of which the folders still lack some. If PackAhead would take all
-// of it before the device is ready, PackArrival takes the blocks, and nothing has to read and hash them again.
-func (k *Keeper) ExpectCopy(bytes, missing int64) {
-	k.backlog = backlog{}
-	if bytes <= min(BeforeJoin.bytes, k.limitsWith(k.host.Room()-missing).Copy) {
-		k.backlog.expected = missing
+// ExpectCopy announces a first copy of so many bytes, of which the folders still lack missing. If PackAhead would pack
+// the whole copy before the device is ready, PackArrival packs the blocks as they arrive. They then need not be read
+// and hashed again.
+func (st *States) ExpectCopy(bytes, missing int64) {
+	st.backlog = backlog{}
+	if bytes <= min(BeforeJoin.bytes, st.limitsWith(st.host.Room()-missing).Copy) {
+		st.backlog.expected = missing
 	}
 }
 
 // PackArrival takes a block of a first copy. It leaves any error, and the flush, to the next PackAhead.
-func (k *Keeper) PackArrival(hash uint64, block *tree.Block) {
-	b := &k.backlog
-	if b.expected <= 0 || hash == tree.Zero || k.history.Has(hash) {
+func (st *States) PackArrival(hash uint64, block *tree.Block) {
+	b := &st.backlog
+	if b.expected <= 0 || hash == tree.Zero || st.packs.Has(hash) {
 		return
 	}
 	b.expected -= tree.BlockSize
-	if err := k.history.Add(hash, block); err != nil {
+	if err := st.packs.Add(hash, block); err != nil {
 		b.expected = 0
 	}
 }
 
-// PackAhead goes on with the backlog, as far as the room goes. The Content must be up to date.
-func (k *Keeper) PackAhead(ctx context.Context, limit Effort) error {
-	b := &k.backlog
-	content := k.host.Content()
+// PackAhead goes on with the backlog, as far as the limit and the room allow. A lack of room is no error, because a
+// point can borrow. The Host's Content must be up to date.
+func (st *States) PackAhead(ctx context.Context, limit Effort) error {
+	b := &st.backlog
+	content := st.host.Content()
 	if index := content.Index; b.index != index || b.damaged {
-		*b = backlog{quota: k.limits().Copy}
+		*b = backlog{quota: st.limits().Copy}
 		b.lent = lentFiles(index, b.quota)
-		b.packer = packer{history: k.history, index: index, paths: index.NewestFiles(b.quota)}
-		b.skip = func(_ string, _ int64, hash uint64) bool { return k.history.Has(hash) }
+		b.packer = packer{packs: st.packs, index: index, paths: index.NewestFiles(b.quota)}
+		b.skip = func(_ string, _ int64, hash uint64) bool { return st.packs.Has(hash) }
 	}
 	hadWork := len(b.paths) > 0
-	err := k.packFolders(ctx, &b.packer, content.Lineage, k.host.Room(), limit)
+	err := st.packFolders(ctx, &b.packer, content.Lineage, st.host.Room(), limit)
 	b.stalled = err != nil && ctx.Err() == nil
-	if hadWork && len(b.paths) == 0 && len(b.lent) == 0 { // the states that borrow may stand alone now
-		k.reviewSoon()
+	// The packs now have all files, so the states that borrowed may not need to any more.
+	if hadWork && len(b.paths) == 0 && len(b.lent) == 0 {
+		st.reviewSoon()
 	}
 	if IsFull(err) {
 		return nil
@@ -225,17 +239,17 @@ func (k *Keeper) PackAhead(ctx context.Context, limit Effort) error {
 }
 
 // HasBacklog reports whether PackAhead has work that it can do.
-func (k *Keeper) HasBacklog() bool {
-	b := &k.backlog
-	return b.index != k.host.Content().Index || (len(b.paths) > 0 && !b.stalled)
+func (st *States) HasBacklog() bool {
+	b := &st.backlog
+	return b.index != st.host.Content().Index || (len(b.paths) > 0 && !b.stalled)
 }
 
 // Interrupted reports whether the last PackAhead has ended at its limit.
-func (k *Keeper) Interrupted() bool {
-	return k.backlog.index == k.host.Content().Index && k.HasBacklog()
+func (st *States) Interrupted() bool {
+	return st.backlog.index == st.host.Content().Index && st.HasBacklog()
 }
 
-// lentFiles returns the files that NewestFiles leaves out.
+// lentFiles returns the files that do not fit into a budget, if the most recently changed files go first.
 func lentFiles(index *tree.Index, budget int64) map[string]bool {
 	if index.Used() <= budget {
 		return nil

@@ -9,47 +9,50 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
 // SnapshotReader gives access to a saved state. The caller must close it.
 type SnapshotReader struct {
-	*history.Snapshot
-	keeper *Keeper
-	set    *tree.Folders // of format 1, or nil
+	*packstore.Snapshot
+	states *States
+	// set has the files of a kept state of format 1, and is nil for any other state.
+	set *tree.Folders
 }
 
 // OpenSnapshot opens a saved state. It changes no file of the folders.
-func (k *Keeper) OpenSnapshot(ctx context.Context, number uint64) (*SnapshotReader, error) {
-	older := k.older.List()
-	if i := slices.IndexFunc(older, func(state history.State) bool { return state.Number == number }); i >= 0 {
-		reader, _, err := k.readOlder(ctx, older[i])
+func (st *States) OpenSnapshot(ctx context.Context, number uint64) (*SnapshotReader, error) {
+	older := st.older.List()
+	if i := slices.IndexFunc(older, func(state packstore.State) bool { return state.Number == number }); i >= 0 {
+		reader, _, err := st.readOlder(ctx, older[i])
 		return reader, err
 	}
-	snapshot, err := k.history.Read(ctx, number, k.lender())
+	snapshot, err := st.packs.Read(ctx, number, st.lender())
 	if err != nil {
 		return nil, err
 	}
-	if snapshot.Worse { // others probably lack that file too
-		k.reviewSoon()
+	// Other states probably lack the same file.
+	if snapshot.NewlyIncomplete {
+		st.reviewSoon()
 	}
 	if len(snapshot.LostPieces) > 0 {
-		k.addMissingDirs(snapshot.Index)
+		st.addMissingDirs(snapshot.Index)
 	}
-	return &SnapshotReader{Snapshot: snapshot, keeper: k}, nil
+	return &SnapshotReader{Snapshot: snapshot, states: st}, nil
 }
 
-func (k *Keeper) lender() history.Lender {
-	index := k.host.Content().Index
-	return history.Lender{Folders: k.config.Folders, Index: index, Lent: lentFiles(index, k.limits().Copy), Trash: k.trash}
+func (st *States) lender() packstore.Lender {
+	index := st.host.Content().Index
+	return packstore.Lender{Folders: st.config.Folders, Index: index, Lent: lentFiles(index, st.limits().Copy), Trash: st.trash}
 }
 
-// Dirs returns the present folders, or those of the state if it does not fit them. A state names its folders by their
-// places in the list, so only folders at the end may be new.
+// Dirs returns the present folders if the state fits them, and otherwise the state's own folders. A state names its
+// folders by their places in the list, so it fits only if any new folders are at the end.
 func (r *SnapshotReader) Dirs() (dirs []string, fits bool) {
-	present := r.keeper.config.Layout.Dirs
-	same := func(a, b string) bool { return slices.Equal([]rune(path.Base(a)), []rune(path.Base(b))) } // as JSON stores them
+	present := r.states.config.Layout.Dirs
+	// The names are compared as JSON stores them, which replaces each byte that is not UTF-8.
+	same := func(a, b string) bool { return slices.Equal([]rune(path.Base(a)), []rune(path.Base(b))) }
 	if n := len(r.Folders); n > len(present) || !slices.EqualFunc(r.Folders, present[:n], same) {
 		return r.Folders, false
 	}
@@ -58,17 +61,17 @@ func (r *SnapshotReader) Dirs() (dirs []string, fits bool) {
 
 // Read fills b with block n of a file.
 func (r *SnapshotReader) Read(name string, n int64, b *tree.Block) error {
-	k := r.keeper
-	k.upkeep.used = time.Now()
+	st := r.states
+	st.upkeep.used = time.Now()
 	err := r.Snapshot.Read(name, n, b)
-	if !errors.Is(err, history.ErrMissingBlock) {
+	if !errors.Is(err, packstore.ErrMissingBlock) {
 		return err
 	}
 	if f, damaged := r.DamagedTrash(name, n); damaged {
-		k.host.Damaged(k.trash.Abs(f))
-		k.upkeep.damaged = true
+		st.host.Damaged(st.trash.Abs(f))
+		st.upkeep.damaged = true
 	}
-	if damage := k.host.Suspect(name, n); damage != nil {
+	if damage := st.host.Suspect(name, n); damage != nil {
 		return fmt.Errorf("%w: %w", err, damage)
 	}
 	return err
@@ -89,7 +92,7 @@ func (e LackError) Error() string {
 	return fmt.Sprintf("the state has lost a part of %s; `data export` saves its other files, and `data list` shows the states of other devices", e.File)
 }
 
-func (LackError) Unwrap() error { return history.ErrMissingBlock }
+func (LackError) Unwrap() error { return packstore.ErrMissingBlock }
 
 // Restorable returns the reason why the state cannot take the place of the folders, or nil.
 func (r *SnapshotReader) Restorable() error {
@@ -100,14 +103,14 @@ func (r *SnapshotReader) Restorable() error {
 		return fmt.Errorf("the state has other folders than the service has now: %s; `data export` saves its files", strings.Join(dirs, ", "))
 	}
 	for name := range r.Index.Paths() {
-		if !r.keeper.config.Folders.Covers(name) || (!tree.IsRoot(name) && !r.Index.Get(path.Dir(name)).Is(tree.Dir)) {
+		if !r.states.config.Folders.Covers(name) || (!tree.IsRoot(name) && !r.Index.Get(path.Dir(name)).Is(tree.Dir)) {
 			return fmt.Errorf("%.80q has no place in the present folders", name)
 		}
 	}
 	return tree.CheckSize(r.Index.Len(), r.Index.Size())
 }
 
-// Keyed returns the Index with the key of an ID.
+// Keyed returns the Index with hashes under the key of an ID. For another lineage, it has to read all blocks.
 func (r *SnapshotReader) Keyed(ctx context.Context, id string) (*tree.Index, error) {
 	if r.Lineage == tree.Lineage(id) {
 		return r.Index, nil

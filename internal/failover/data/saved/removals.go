@@ -6,67 +6,74 @@ import (
 	"math"
 	"slices"
 
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved/retention"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved/trash"
 )
 
-// trashShare is the part of the memory that the list of the trash may take. That is more files than the folders may have.
+// The list of the trash may take one part in trashShare of the memory. That is enough for more files than the folders
+// may have.
 const trashShare = 8
 
-// Trash returns that of the saved states.
-func (k *Keeper) Trash() *trash.Trash { return k.trash }
+// Trash returns the trash of the saved states.
+func (st *States) Trash() *trash.Trash { return st.trash }
 
-// UsesTrash reports whether removed files must go there: either the packs cannot have all of the folders, or a restore
-// from them, which passes through the journal, would not fit.
-func (k *Keeper) UsesTrash() bool {
-	return k.host.Content().Index.Used() > min(k.limits().Copy, k.host.Room())
+// UsesTrash reports whether removed files must go to the trash. They must if the packs cannot hold all of the folders,
+// or if a restore from the packs would not fit, since it passes through the journal.
+func (st *States) UsesTrash() bool {
+	return st.host.Content().Index.Used() > min(st.limits().Copy, st.host.Room())
 }
 
-// NoteRemoval is called when the content before a removal or a truncation has its point. The Host then saves the Ledger.
-func (k *Keeper) NoteRemoval() {
-	points := slices.DeleteFunc(k.history.List(), func(s history.State) bool { return s.Kept })
-	var guards []uint64
+// NoteRemoval marks the newest point as the last one before a removal or a truncation. The Host calls it once that
+// point exists, and then saves the Ledger.
+func (st *States) NoteRemoval() {
+	points := slices.DeleteFunc(st.packs.List(), func(s packstore.State) bool { return s.Kept })
+	var marked []uint64
 	for i, p := range points {
-		if p.Reason == history.Deletion { // its reason says so
+		// The reason Deletion marks the point already.
+		if p.Reason == packstore.Deletion {
 			continue
 		}
-		if i == len(points)-1 || k.guards(p) {
-			guards = append(guards, p.Number)
+		if i == len(points)-1 || st.isBeforeRemoval(p) {
+			marked = append(marked, p.Number)
 		}
 	}
-	k.ledger.Guards = guards
+	st.ledger.BeforeRemovals = marked
 }
 
-func (k *Keeper) guards(s history.State) bool {
-	return s.Reason == history.Deletion || slices.Contains(k.ledger.Guards, s.Number)
+// isBeforeRemoval reports whether a state is the last one before a removal or a truncation.
+func (st *States) isBeforeRemoval(s packstore.State) bool {
+	return s.Reason == packstore.Deletion || slices.Contains(st.ledger.BeforeRemovals, s.Number)
 }
 
-// maxUnreplaced limits the lists that a shortage reads.
+// maxUnreplaced limits the protected removals, because a shortage has to read the list of each.
 const maxUnreplaced = 16
 
-func (k *Keeper) unreplaced() []retention.State {
-	points := retention.Unreplaced(k.describeStates(nil), k.host.Content().Index.Used())
+func (st *States) unreplaced() []retention.State {
+	points := retention.Unreplaced(st.describeStates(nil), st.host.Content().Index.Used())
 	return points[:min(len(points), maxUnreplaced)]
 }
 
-// waysBack has the points from before the unreplaced removals, oldest first, and what they need of the trash.
-type waysBack struct {
+// removalPoints has the points from before the unreplaced removals, oldest first, and the files of the trash that they
+// need.
+type removalPoints struct {
 	points []uint64
-	files  map[trash.File]uint64 // with the oldest of those points that needs each
+	// files gives for each needed file the oldest of those points that needs it.
+	files map[trash.File]uint64
 }
 
-func (w *waysBack) needs(f trash.File) bool { return slices.Contains(w.points, w.files[f]) }
+func (w *removalPoints) needs(f trash.File) bool { return slices.Contains(w.points, w.files[f]) }
 
-// addWayBack takes all files that the point has lost. Once new data has replaced most of those, as with a camera that removes
-// its oldest recordings, it takes only those of the removal itself.
-func (k *Keeper) addWayBack(ctx context.Context, ways *waysBack, point retention.State) error {
-	reader, err := k.OpenSnapshot(ctx, point.Number)
+// addRemovalPoint adds a point, with the files of the trash that the folders have lost since. If new data has replaced
+// most of those files, as with a camera that removes its oldest recordings, it adds only the files of the removal right
+// after the point. Otherwise one old removal would protect the whole trash.
+func (st *States) addRemovalPoint(ctx context.Context, protected *removalPoints, point retention.State) error {
+	reader, err := st.OpenSnapshot(ctx, point.Number)
 	if err != nil {
 		return err
 	}
 	defer reader.Close()
-	present := k.host.Content().Index
+	present := st.host.Content().Index
 	var paths []string
 	var lost int64
 	for p, e := range reader.List.All() {
@@ -75,57 +82,60 @@ func (k *Keeper) addWayBack(ctx context.Context, ways *waysBack, point retention
 			lost += shrunk
 		}
 	}
-	takesAll := point.Data-present.Used() >= lost/2
+	// The data has shrunk by at least half of the bytes that the point has lost.
+	mostlyUnreplaced := point.Data-present.Used() >= lost/2
 	reader.SearchTrash(ctx, paths)
-	ways.points = append(ways.points, point.Number)
+	protected.points = append(protected.points, point.Number)
 	for _, p := range paths {
 		for _, f := range reader.Trashed(p) {
-			if takesAll || f.Point == point.Number {
-				ways.files[f] = cmp.Or(ways.files[f], point.Number)
+			if mostlyUnreplaced || f.Point == point.Number {
+				protected.files[f] = cmp.Or(protected.files[f], point.Number)
 			}
 		}
 	}
 	return nil
 }
 
-// expireTrash deletes the files whose last restore point has ended, and those for which there is no memory.
-func (k *Keeper) expireTrash() error {
-	if k.Migrating() {
+// expireTrash deletes the files that no remaining state can need, and the oldest files beyond the limit of the memory.
+func (st *States) expireTrash() error {
+	if st.Migrating() {
 		return nil
 	}
-	if k.trash.Vanished() {
-		k.reviewSoon()
-		return k.trash.List()
+	if st.trash.Vanished() {
+		st.reviewSoon()
+		return st.trash.List()
 	}
 	oldest := uint64(math.MaxUint64)
-	for _, state := range k.history.List() {
+	for _, state := range st.packs.List() {
 		if !state.Kept || state.Borrowed > 0 {
 			oldest = min(oldest, state.Number)
 		}
 	}
-	if err := k.trash.Expire(oldest); err != nil {
+	if err := st.trash.Expire(oldest); err != nil {
 		return err
 	}
 	most := int64(min(memoryLimit()/trashShare/trash.FileMemory, math.MaxInt32))
-	return k.TrimTrash(trash.AnyDisk, trash.Amount{Files: int64(len(k.trash.Files())) - most}, nil)
+	return st.TrimTrash(trash.AnyDisk, trash.Amount{Files: int64(len(st.trash.Files())) - most}, nil)
 }
 
-// TrimTrash gives up the oldest removed files on the disk of a directory. Their states stay, and lack them.
-func (k *Keeper) TrimTrash(dir string, wanted trash.Amount, spared func(trash.File) bool) error {
-	if max(wanted.Bytes, wanted.Files) <= 0 || k.trash.Taken(dir).Files == 0 {
+// TrimTrash gives up the oldest removed files on the disk of a directory. The states that borrowed those files stay,
+// and lack them.
+func (st *States) TrimTrash(dir string, wanted trash.Amount, spared func(trash.File) bool) error {
+	if max(wanted.Bytes, wanted.Files) <= 0 || st.trash.Taken(dir).Files == 0 {
 		return nil
 	}
-	if k.chosen() != 0 {
+	// The state that is being restored may borrow any file of the trash.
+	if st.chosen() != 0 {
 		return nil
 	}
-	before := len(k.trash.Files())
-	if err := k.trash.Trim(dir, wanted, spared); err != nil {
+	before := len(st.trash.Files())
+	if err := st.trash.Trim(dir, wanted, spared); err != nil {
 		return err
 	}
-	if len(k.trash.Files()) == before {
+	if len(st.trash.Files()) == before {
 		return nil
 	}
-	k.host.Shortened()
-	k.reviewSoon()
-	return k.saveLedger()
+	st.host.Shortened()
+	st.reviewSoon()
+	return st.saveLedger()
 }

@@ -14,88 +14,105 @@ import (
 
 const (
 	cleanEvery = 24 * time.Hour
-	// The packs are read after a start, and then after auditEvery.
+	// The packs are read after a start, and then once in each auditEvery.
 	auditEvery = 7 * 24 * time.Hour
-	// One Expire converts or reviews states for upkeepFor, and gives a review up after reviewLimit. Routine reviews take
-	// one part in reviewShare of the time at most.
+	// One Maintain converts or reviews states for upkeepFor, and gives a review up after reviewLimit. Routine reviews
+	// take at most one part in reviewShare of the time.
 	upkeepFor   = time.Second
 	reviewLimit = 20 * time.Second
 	reviewShare = 200
-	// The catalog of the packs may take one part in catalogShare of the memory. A holder frees it after catalogIdle.
+	// The catalog of the packs may take one part in catalogShare of the memory. A holder frees the catalog when it has
+	// been unused for catalogIdle.
 	catalogShare = 12
 	catalogIdle  = time.Minute
 )
 
 var memoryLimit = sync.OnceValue(memory.Limit)
 
-// upkeep is the progress of the periodic work on the saved states.
+// upkeep is the progress of the periodic work on the saved states. None of it is stored.
 type upkeep struct {
-	zero       time.Time // of the runtime, with a reading of the monotonic clock
-	used       time.Time // by an export or an import
-	damaged    bool      // and the states have yet to learn of it
+	// zero is the instant from which Runtime counts. It has a reading of the monotonic clock.
+	zero time.Time
+	// used is when an export, a restore or another device last used the catalog.
+	used time.Time
+	// damaged means that damage was found, and that Review has yet to look at all states.
+	damaged bool
+	// unreviewed has the states that the next reviews read.
 	unreviewed []uint64
 	nextReview time.Time
-	hurries    bool // and does not wait for that
-	audited    time.Time
-	nextPack   uint32
+	// hurries means that those reviews do not wait for nextReview.
+	hurries bool
+	// audited is when the present reading of all packs began, and nextPack is where it goes on.
+	audited  time.Time
+	nextPack uint32
+	// converting means that the older points are being converted.
 	converting bool
-	nextWay    time.Time // before which MakeWay would be in vain again
-	grown      bool      // since the size was compared with its limit
+	// nextFree is the time before which FreeForProgram would be in vain again.
+	nextFree time.Time
+	// grown means that the packs have grown since their size was last compared with its limit.
+	grown bool
 }
 
-// Runtime is the time for which this directory has been open, in all. A power cut may take some of it back.
-func (k *Keeper) Runtime() time.Duration { return time.Since(k.upkeep.zero) }
+// Runtime returns the total time for which this directory has been open. A power cut may take some of it back.
+func (st *States) Runtime() time.Duration { return time.Since(st.upkeep.zero) }
 
-// Expire looks after the saved states. It may be called while the program runs.
-func (k *Keeper) Expire(ctx context.Context) (err error) {
-	u := &k.upkeep
-	if err := k.migrate(ctx); err != nil {
+// Maintain does one step of all periodic work on the saved states. It may be called while the program runs.
+func (st *States) Maintain(ctx context.Context) (err error) {
+	u := &st.upkeep
+	if err := st.migrate(ctx); err != nil {
 		return fmt.Errorf("convert the restore points: %w", err)
 	}
 	if time.Since(u.audited) >= auditEvery {
 		u.audited = time.Now()
 		u.nextPack = 0
 		u.unreviewed = nil
-		for _, state := range slices.Backward(k.history.List()) { // only its list shows that a whole pack is gone
+		// All states are reviewed, because only the list of a state shows that a whole pack is gone.
+		for _, state := range slices.Backward(st.packs.List()) {
 			u.unreviewed = append(u.unreviewed, state.Number)
 		}
-		if err := k.history.AuditStates(); err != nil {
+		if err := st.packs.AuditStates(); err != nil {
 			return fmt.Errorf("check the files of the states: %w", err)
 		}
 	}
-	if u.nextPack, _, err = k.history.Audit(u.nextPack); err != nil {
+	if u.nextPack, _, err = st.packs.Audit(u.nextPack); err != nil {
 		return fmt.Errorf("check the packs: %w", err)
 	}
-	if err := k.Review(ctx); err != nil {
+	// The review comes before states end, because retention must know which states still have all their files.
+	if err := st.Review(ctx); err != nil {
 		return fmt.Errorf("check the saved states: %w", err)
 	}
-	if err := k.endStates(nil, retention.Shortage{}); err != nil {
+	if err := st.endStates(nil, retention.Shortage{}); err != nil {
 		return err
 	}
-	if err := k.tidy(ctx); err != nil {
+	if err := st.tidy(ctx); err != nil {
 		return err
 	}
-	if b := &k.backlog; (b.stalled || len(b.lent) > 0) && k.limits().Copy > b.quota+b.quota/4 {
+	// With clearly more room, more files can get a copy. The margin of a quarter keeps small changes of the room from
+	// planning the backlog again and again.
+	if b := &st.backlog; (b.stalled || len(b.lent) > 0) && st.limits().Copy > b.quota+b.quota/4 {
 		*b = backlog{}
 	}
-	if k.host.Content().Role == Holder && k.importing == nil && time.Since(u.used) >= catalogIdle {
-		k.release()
+	if st.host.Content().Role == Holder && st.importing == nil && time.Since(u.used) >= catalogIdle {
+		st.release()
 	}
 	return nil
 }
 
-// Review updates what the list says about the states that borrow, and after damage about all.
-func (k *Keeper) Review(ctx context.Context) error {
-	u := &k.upkeep
+// Review reads states, to update what they borrow and lack. It reads the states that are not complete in the packs, and
+// after damage all states.
+func (st *States) Review(ctx context.Context) error {
+	u := &st.upkeep
 	if u.damaged {
-		k.reviewSoon()
+		st.reviewSoon()
 		u.damaged = false
-		k.backlog = backlog{} // the folders may have what is lost
-		k.ledger.cleanSoon()
-		_ = k.host.SaveLedger() // or the next audit finds it again
+		// The folders may still have the lost blocks, so they are packed again.
+		st.backlog = backlog{}
+		st.ledger.cleanSoon()
+		// If the ledger cannot be saved, the next audit finds the damage again.
+		_ = st.host.SaveLedger()
 	}
 	if len(u.unreviewed) == 0 {
-		k.reviewSoon()
+		st.reviewSoon()
 		u.hurries = false
 	}
 	began := time.Now()
@@ -106,7 +123,7 @@ func (k *Keeper) Review(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, reviewLimit)
 	defer cancel()
 	for len(u.unreviewed) > 0 && time.Since(began) < upkeepFor {
-		_, err := k.history.Read(limited, u.unreviewed[0], k.lender())
+		_, err := st.packs.Read(limited, u.unreviewed[0], st.lender())
 		if err != nil && !errors.Is(err, ErrNoPoint) && !errors.Is(err, context.DeadlineExceeded) {
 			return err
 		}
@@ -115,12 +132,13 @@ func (k *Keeper) Review(ctx context.Context) error {
 	return nil
 }
 
-// reviewSoon is called when the list is likely to be out of date.
-func (k *Keeper) reviewSoon() {
-	u := &k.upkeep
+// reviewSoon makes the next Review read the states without a pause. It is called when what they borrow or lack has
+// probably changed.
+func (st *States) reviewSoon() {
+	u := &st.upkeep
 	u.hurries = true
-	for _, state := range slices.Backward(k.history.List()) {
-		settled := state.StandsAlone() && !k.history.Single(state.Number)
+	for _, state := range slices.Backward(st.packs.List()) {
+		settled := state.StandsAlone() && !st.packs.HasOneCopy(state.Number)
 		if (u.damaged || !settled) && !slices.Contains(u.unreviewed, state.Number) {
 			u.unreviewed = append(u.unreviewed, state.Number)
 		}

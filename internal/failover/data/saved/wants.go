@@ -5,31 +5,34 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
 const (
 	// maxWants keeps an answer below api.MaxRelayBytes.
 	maxWants = 32
-	// maxMissing limits the blocks of one attempt: 1 GiB.
+	// maxMissing limits the blocks that one attempt fetches to 1 GiB.
 	maxMissing = 1 << 18
 )
 
-// Wants asks another device for what a saved state lacks. All devices have the same hashes for one Lineage.
+// Wants asks another device for what a saved state lacks. All devices have the same hashes within one Lineage.
 type Wants struct {
 	Lineage string `json:"lineage"`
 	Blocks  []Want `json:"blocks"`
-	// Pieces are those of a list, and never come together with Blocks. Releases up to 0.5 ignore them.
+	// Pieces has the hashes of lost pieces of a list. A request never has both pieces and blocks. Releases up to 0.5
+	// ignore pieces.
 	Pieces []uint64 `json:"pieces,omitempty"`
 }
 
-// Want is one of those blocks.
+// Want names one block that a state lacks.
 type Want struct {
-	Path  []byte `json:"path"` // not always UTF-8
+	// Path is not always UTF-8.
+	Path  []byte `json:"path"`
 	Block int64  `json:"block"`
-	Size  int64  `json:"size"` // of the file
-	Hash  uint64 `json:"hash"`
+	// Size is the size of the file.
+	Size int64  `json:"size"`
+	Hash uint64 `json:"hash"`
 }
 
 // Len returns the number of blocks and pieces.
@@ -49,33 +52,36 @@ func (w Wants) Parts() (parts []Wants) {
 // Purpose says who wants a state to be whole.
 type Purpose int
 
-// The purposes.
 const (
-	Unasked Purpose = iota // a restore point then stays within the share of the points
+	// Unasked is a repair in the background. A restore point is then repaired only within the share of the points.
+	Unasked Purpose = iota
+	// Asked is a repair for a person's command.
 	Asked
 )
 
 // Wanted returns what a state lacks. It fails with ErrFull if that would not fit.
-func (k *Keeper) Wanted(ctx context.Context, number uint64, purpose Purpose) (Wants, error) {
-	reader, err := k.OpenSnapshot(ctx, number)
+func (st *States) Wanted(ctx context.Context, number uint64, purpose Purpose) (Wants, error) {
+	reader, err := st.OpenSnapshot(ctx, number)
 	if err != nil {
 		return Wants{}, err
 	}
 	defer reader.Close()
+	// Lost pieces come first, because only the whole list tells which blocks are missing.
 	if reader.Lacks == "" || len(reader.LostPieces) > 0 {
 		return Wants{Lineage: reader.Lineage, Pieces: reader.LostPieces}, nil
 	}
-	limits := k.limits()
-	room := min(k.host.Room()/2, limits.Catalog)
+	limits := st.limits()
+	room := min(st.host.Room()/2, limits.Catalog)
 	if purpose == Unasked && !reader.Kept {
-		room = min(room, limits.Goal-k.PointBytes())
+		room = min(room, limits.Goal-st.PointBytes())
 	}
 	gap, err := gapOf(ctx, reader.Snapshot, room)
 	if err != nil {
 		return Wants{}, err
 	}
-	// Otherwise each further write of the program to these files would need another fetch.
-	if k.host.Content().Role == Holder && gap.missing+gap.borrowed <= room {
+	// The borrowed blocks of the incomplete files are packed too. Otherwise each further write of the program to those
+	// files would need another fetch.
+	if st.host.Content().Role == Holder && gap.missing+gap.borrowed <= room {
 		if err := reader.PackBorrowed(ctx, reader.Incomplete); err != nil {
 			return Wants{}, err
 		}
@@ -85,12 +91,13 @@ func (k *Keeper) Wanted(ctx context.Context, number uint64, purpose Purpose) (Wa
 
 // gap describes the incomplete files of a state.
 type gap struct {
-	wants             Wants
-	missing, borrowed int64 // bytes
+	wants Wants
+	// missing and borrowed are in bytes.
+	missing, borrowed int64
 }
 
 // gapOf fails with ErrFull if more than room is missing.
-func gapOf(ctx context.Context, s *history.Snapshot, room int64) (gap, error) {
+func gapOf(ctx context.Context, s *packstore.Snapshot, room int64) (gap, error) {
 	g := gap{wants: Wants{Lineage: s.Lineage}}
 	var block tree.Block
 	for _, p := range s.Incomplete {
@@ -116,22 +123,22 @@ func gapOf(ctx context.Context, s *history.Snapshot, room int64) (gap, error) {
 	return g, nil
 }
 
-// Find answers one request of another device, with nil for each block or piece that this one lacks too.
-func (k *Keeper) Find(ctx context.Context, w Wants) ([][]byte, error) {
-	k.upkeep.used = time.Now()
+// Find answers one request of another device. The answer has nil for each block or piece that this device lacks too.
+func (st *States) Find(ctx context.Context, w Wants) ([][]byte, error) {
+	st.upkeep.used = time.Now()
 	if len(w.Pieces) == 1 {
-		piece, err := k.history.Piece(w.Lineage, w.Pieces[0])
+		piece, err := st.packs.Piece(w.Lineage, w.Pieces[0])
 		return [][]byte{piece}, err
 	}
 	index, err := w.index()
 	if err != nil {
 		return nil, err
 	}
-	lender := history.Lender{Folders: k.config.Folders, Index: k.host.Content().Index, Trash: k.trash}
-	if err := k.lendOlder(ctx, &lender); err != nil {
+	lender := packstore.Lender{Folders: st.config.Folders, Index: st.host.Content().Index, Trash: st.trash}
+	if err := st.lendOlder(ctx, &lender); err != nil {
 		return nil, err
 	}
-	found, err := k.history.Resolve(ctx, history.State{Lineage: w.Lineage}, index, lender)
+	found, err := st.packs.Resolve(ctx, packstore.State{Lineage: w.Lineage}, index, lender)
 	if err != nil {
 		return nil, err
 	}
@@ -146,7 +153,7 @@ func (k *Keeper) Find(ctx context.Context, w Wants) ([][]byte, error) {
 	return blocks, nil
 }
 
-// index returns files that have only the wanted blocks.
+// index returns an index whose files have only the wanted blocks. It checks the request, which comes from the network.
 func (w Wants) index() (*tree.Index, error) {
 	if w.Len() > maxWants {
 		return nil, tree.ErrMalformed
@@ -205,21 +212,21 @@ func (d *Delivery) Take(w Wants, answer [][]byte) Wants {
 }
 
 // Supply stores a Delivery.
-func (k *Keeper) Supply(d Delivery) error {
-	k.upkeep.used = time.Now()
-	if k.host.Room() <= 0 {
+func (st *States) Supply(d Delivery) error {
+	st.upkeep.used = time.Now()
+	if st.host.Room() <= 0 {
 		return ErrFull
 	}
 	for _, piece := range d.pieces {
-		if err := k.history.AddPiece(piece.hash, piece.data); err != nil {
+		if err := st.packs.AddPiece(piece.hash, piece.data); err != nil {
 			return err
 		}
 	}
 	for _, block := range d.blocks {
-		if err := k.history.Add(block.hash, (*tree.Block)(block.data)); err != nil {
+		if err := st.packs.Add(block.hash, (*tree.Block)(block.data)); err != nil {
 			return err
 		}
 	}
-	k.reviewSoon()
-	return k.history.Flush()
+	st.reviewSoon()
+	return st.packs.Flush()
 }

@@ -9,23 +9,24 @@ import (
 )
 
 const (
-	// BootPatience outlasts a check of the file system, or the 90 s for which systemd waits for a missing disk.
+	// BootPatience is how long a takeover waits for the last holder to boot. It outlasts a check of the file system, or
+	// the 90 s for which systemd waits for a missing disk.
 	BootPatience = 2 * time.Minute
 	// joinsWithin is the time after its first packets in which a device that boots may not answer calls yet.
 	joinsWithin = 2 * time.Second
 )
 
-// ColdStart has the facts that tell a start of the whole cluster from the failure of a holder.
-//
-// The cluster does not store who held a free lock. But the last holder is in the current set, and knows what it was.
-// So if no device that answers is the last holder, one of the others is.
+// The cluster does not store who last held a free lock. But the last holder is in the current set, and knows that it
+// was the holder. So if no device that answers is the last holder, one of the silent devices is.
 type ColdStart struct {
-	Age     time.Duration // since this device first reached a quorum
-	Witness bool          // as in Peer, for this device
-	Members []api.Member
+	// Age is the time since this device first reached a quorum.
+	Age time.Duration
+	// KnowsHolder is Peer.KnowsHolder for this device.
+	KnowsHolder bool
+	Members     []api.Member
 }
 
-// Absence is the answer that leaves the lock free for the last holder. It has the names of the devices that may be it.
+// Absence is the error that leaves the lock free for the last holder. It names the devices that may be that holder.
 type Absence []string
 
 func (a Absence) Error() string {
@@ -34,9 +35,10 @@ func (a Absence) Error() string {
 
 func (Absence) Unwrap() error { return ErrYield }
 
-// Await returns an Absence while a takeover must wait for the last holder, and otherwise nil. peers is as for Decide.
+// Await returns an Absence while a takeover must wait for the last holder, and otherwise nil. peers has the devices
+// that have answered.
 func (c ColdStart) Await(set api.DataSet, peers map[string]Peer) error {
-	if c.Witness || c.Age >= BootPatience {
+	if c.KnowsHolder || c.Age >= BootPatience {
 		return nil
 	}
 	var absent Absence
@@ -44,7 +46,9 @@ func (c ColdStart) Await(set api.DataSet, peers map[string]Peer) error {
 		peer, answered := peers[m.ID]
 		switch {
 		case m.Self || !slices.Contains(set.Current, m.ID):
-		case peer.Witness || peer.Version == peer.Version.Live(): // release 0.5 tells only the version
+		// The holder is back or has been heard, so this is no cold start any more. Release 0.5 does not send
+		// KnowsHolder, but only a former holder has a Live version.
+		case peer.KnowsHolder || peer.Version == peer.Version.Live():
 			return nil
 		case answered || m.Drained:
 		case mayBeBooting(m):
@@ -58,7 +62,9 @@ func (c ColdStart) Await(set api.DataSet, peers map[string]Peer) error {
 	return absent
 }
 
-// mayBeBooting is false for a device that has fallen silent since this one's agent started, because that is a failure.
+// mayBeBooting reports whether a device that has not answered may still be booting: it has never been heard, or only in
+// the last moments. A device that has fallen silent since this agent started has failed. A device that is alive has
+// finished its boot, and is left to Decide.
 func mayBeBooting(m api.Member) bool {
 	if m.LastContactMS == nil {
 		return true

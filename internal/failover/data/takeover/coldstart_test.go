@@ -15,18 +15,19 @@ func TestColdStart(t *testing.T) {
 		start  ColdStart
 		peers  map[string]Peer
 		silent api.Member
-		want   string
+		// want names the devices for which the takeover waits.
+		want string
 	}{
-		"only standbys are back":    {peers: standby, want: "c"},
-		"alone":                     {want: "b c"},
-		"the time is over":          {start: ColdStart{Age: BootPatience}},
-		"this device is a witness":  {start: ColdStart{Witness: true}},
-		"a peer is a witness":       {peers: map[string]Peer{"b": {Witness: true}}},
-		"a holder of 0.5 is back":   {peers: map[string]Peer{"b": {Copy: Copy{Version: Version{Token: 1}.Live()}}}},
-		"drained":                   {peers: standby, silent: api.Member{Drained: true}},
-		"failed since the start":    {peers: standby, silent: api.Member{LastContactMS: new(int64(5000))}},
-		"has sent its first packet": {peers: standby, silent: api.Member{LastContactMS: new(int64(10))}, want: "c"},
-		"its wrapper has ended":     {peers: standby, silent: api.Member{LastContactMS: new(int64(10)), State: api.MemberAlive}},
+		"only standbys are back":       {peers: standby, want: "c"},
+		"alone":                        {want: "b c"},
+		"the time is over":             {start: ColdStart{Age: BootPatience}},
+		"this device knows the holder": {start: ColdStart{KnowsHolder: true}},
+		"a peer knows the holder":      {peers: map[string]Peer{"b": {KnowsHolder: true}}},
+		"a holder of 0.5 is back":      {peers: map[string]Peer{"b": {Copy: Copy{Version: Version{Token: 1}.Live()}}}},
+		"drained":                      {peers: standby, silent: api.Member{Drained: true}},
+		"failed since the start":       {peers: standby, silent: api.Member{LastContactMS: new(int64(5000))}},
+		"has sent its first packet":    {peers: standby, silent: api.Member{LastContactMS: new(int64(10))}, want: "c"},
+		"its wrapper has ended":        {peers: standby, silent: api.Member{LastContactMS: new(int64(10)), State: api.MemberAlive}},
 	} {
 		c.silent.ID = "c"
 		c.silent.Name = "c"

@@ -173,7 +173,7 @@ func (w *world) hold(d *device) {
 		}
 		t.Captured(d.version, w.now)
 		if d.stopped = w.IntN(40) == 0; d.stopped {
-			t.Finish(d.version)
+			t.NoteLastVersion(d.version)
 		}
 		for _, to := range w.devices {
 			w.send(d, to)
@@ -294,7 +294,7 @@ func TestIdleProgramKeepsAnAbsentStandby(t *testing.T) {
 	if _, needed := tracker.Propose(1, false, now); needed {
 		t.Error("the standby lacks nothing, and is removed")
 	}
-	tracker.Met("b", Copy{ID: "x", Version: v})
+	tracker.NoteCopy("b", Copy{ID: "x", Version: v})
 	if !tracker.Overdue(now) {
 		t.Error("a damaged copy stays current")
 	}
@@ -304,12 +304,12 @@ func TestIdleProgramKeepsAnAbsentStandby(t *testing.T) {
 func TestStandbyStaysCurrentDuringTheLastRead(t *testing.T) {
 	now := time.Unix(1, 0)
 	tracker := NewTracker(api.DataSet{ID: "x", Device: "a", Current: []string{"a", "b"}}, Version{}, simLoss, now)
-	tracker.End(now.Add(simLoss))
+	tracker.NoteEnd(now.Add(simLoss))
 	now = now.Add(time.Hour)
 	if _, needed := tracker.Propose(1, false, now); needed {
 		t.Error("the standby is removed, although it lacks no more than is allowed")
 	}
-	tracker.Finish(Version{Token: 1, Number: 1})
+	tracker.NoteLastVersion(Version{Token: 1, Number: 1})
 	if !tracker.Overdue(now) {
 		t.Error("the standby stays current without the last version")
 	}

@@ -1,18 +1,3 @@
-// Package takeover has the rules that decide which copy of the data a program may start on. It has no
-// clock and does no I/O, so a simulator can drive it.
-//
-// The cluster stores the ID of the data and the current set: the devices that may take the lock
-// (app/lock). Only the holder changes the set, by compare-and-set and with its token.
-//
-//  1. A device competes for the lock only with a whole copy that has this ID (Admit).
-//  2. A new holder yields to a current device that has a newer version and could run the program. Otherwise
-//     it reduces the set to the devices that have exactly its own version, before its program starts (Decide).
-//     So the losses of two takeovers never add up.
-//  3. The holder removes a standby that lacks a change older than the allowed loss. Until the removal has
-//     committed, it does not extend its lease (Tracker).
-//  4. A standby counts as a member from the proposal that adds it, because that may commit at any time.
-//  5. Before a planned release, the holder removes each standby that lacks the last version.
-//  6. After a start of the whole cluster, a standby leaves the lock to the last holder for a bounded time (ColdStart).
 package takeover
 
 import (
@@ -24,10 +9,11 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
-// Version names a state of the folders. Versions are comparable while the data has the same ID.
+// Version names a state of the folders. Versions can be compared while the data has the same ID.
 type Version struct {
+	// Token is the fencing token of the holder that has made the version.
 	Token uint64 `json:"token"`
-	// Run counts the starts of the holder under one token. A pinned lock outlasts a reboot.
+	// Run counts the starts of the holder under one token. It is needed because a pinned lock outlasts a reboot.
 	Run    uint32 `json:"run,omitempty"`
 	Number uint64 `json:"number"`
 }
@@ -37,7 +23,8 @@ func (v Version) Before(other Version) bool {
 	return slices.Compare([]uint64{v.Token, uint64(v.Run), v.Number}, []uint64{other.Token, uint64(other.Run), other.Number}) < 0
 }
 
-// Live returns the name for the holder's own folders, which may be ahead of each version of their run.
+// Live returns the version that stands for the holder's own folders. It is later than every captured version of its
+// run, because the folders may be ahead of all of them.
 func (v Version) Live() Version {
 	v.Number = math.MaxUint64
 	return v
@@ -53,7 +40,8 @@ func (v Version) Next(token uint64) Version {
 
 // Copy describes the data on one device.
 type Copy struct {
-	ID      string  `json:"id,omitempty"` // "" if the folders were never replicated
+	// ID identifies the data. It is "" if the folders were never replicated.
+	ID      string  `json:"id,omitempty"`
 	Version Version `json:"version"`
 	// Safe is a version that all devices of the current set are known to have reached.
 	Safe Version `json:"safe"`
@@ -63,7 +51,7 @@ type Copy struct {
 	Time time.Time `json:"time,omitzero"`
 }
 
-// The reasons why a device must not start the program.
+// These errors are the reasons why a device must not start the program.
 var (
 	ErrRecovered = errors.New("the cluster was recovered, and may not know the newest copy of the data")
 	ErrNoCopy    = errors.New("it has no whole copy of the data")
@@ -71,11 +59,12 @@ var (
 	ErrOldImage  = errors.New("its copy of the data is older than one that it has confirmed, as on a card from an old image")
 )
 
-// Admit returns the reason why this device must not take the lock, or nil.
+// Admit returns the reason why this device must not take the lock, or nil. set.Device is the ID of this device.
 func Admit(set api.DataSet, own Copy) error {
 	switch {
 	case set.ID == "":
-		return nil // the first holder founds the set
+		// The service has no data yet, so its first holder founds the set.
+		return nil
 	case set.Recovered:
 		return ErrRecovered
 	case !own.Whole:
@@ -86,8 +75,8 @@ func Admit(set api.DataSet, own Copy) error {
 	return nil
 }
 
-// Decide returns the set that a new holder must commit before its program starts, or a Yield. peers has the
-// devices that have answered.
+// Decide returns the current set that a new holder must commit before its program starts. Its error is a Yield if
+// another device goes first. peers has the devices that have answered.
 func Decide(set api.DataSet, own Copy, peers map[string]Peer, turns Turns) (current []string, err error) {
 	if err := Admit(set, own); err != nil {
 		return nil, err
@@ -99,8 +88,10 @@ func Decide(set api.DataSet, own Copy, peers map[string]Peer, turns Turns) (curr
 		same := peer.ID == own.ID
 		switch {
 		case device == set.Device:
+		// This device has confirmed the peer's safe version, and no longer has it.
 		case same && own.Version.Before(peer.Safe):
 			return nil, ErrOldImage
+		// Only an exact copy stays current. An older one would add its own lag to the loss of this takeover.
 		case same && peer.Whole && peer.Version == own.Version:
 			current = append(current, device)
 		case peer.outranks(own) && turns.remain(Yield{device, peer}):
@@ -114,8 +105,8 @@ func Decide(set api.DataSet, own Copy, peers map[string]Peer, turns Turns) (curr
 	return current, nil
 }
 
-// Diverged reports whether a copy may have content that a holder never had. The holder has this token,
-// and has started on the version base of the data with this ID.
+// Diverged reports whether a copy may have content that a holder never had. That holder has this token, and has started
+// on the version base of the data with this ID.
 func Diverged(own Copy, id string, token uint64, base Version) bool {
 	return own.ID != id || own.Version == own.Version.Live() || (own.Version.Token < token && base.Before(own.Version))
 }

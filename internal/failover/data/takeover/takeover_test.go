@@ -71,13 +71,14 @@ func TestTurnsEnd(t *testing.T) {
 	set := api.DataSet{ID: "x", Device: "a", Current: []string{"a", "b"}}
 	turns := Turns{}
 	for _, step := range []struct {
+		name string
 		peer Peer
 		want int
 	}{
-		{Peer{Starting: true}, pendingTurns},
-		{Peer{Copy: copyAt(6, 5), Fitness: Pending}, pendingTurns},
-		{Peer{Copy: copyAt(6, 5), Fitness: Fit}, fitTurns},
-		{Peer{Copy: copyAt(6, 5), Fitness: Pending}, 0},
+		{"starting", Peer{Starting: true}, pendingTurns},
+		{"pending", Peer{Copy: copyAt(6, 5), Fitness: Pending}, pendingTurns},
+		{"fit", Peer{Copy: copyAt(6, 5), Fitness: Fit}, fitTurns},
+		{"pending again, with those turns used up", Peer{Copy: copyAt(6, 5), Fitness: Pending}, 0},
 	} {
 		given := 0
 		for ; given <= pendingTurns; given++ {
@@ -89,7 +90,7 @@ func TestTurnsEnd(t *testing.T) {
 			turns.Give(yield)
 		}
 		if given != step.want {
-			t.Errorf("%+v gets %d turns, not %d", step.peer, given, step.want)
+			t.Errorf("%s: the peer gets %d turns, not %d", step.name, given, step.want)
 		}
 	}
 }

@@ -7,32 +7,39 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
-// Tracker is the holder's knowledge of its standbys. All times are of the holder's monotonic clock. It is
-// not safe for concurrent use.
+// Tracker is what the holder knows about its standbys. All times are readings of the holder's monotonic clock. A
+// Tracker is not safe for concurrent use.
 type Tracker struct {
 	maxLoss time.Duration
-	set     api.DataSet
-	// bound has the standbys that are in the set, or that a proposal may still put there.
-	bound    map[string]bool
-	standbys map[string]mark
-	newest   mark
-	ended    time.Time // of the program, or zero
-	final    bool      // newest is the last version of the program
-	safe     Version
+	// set is the last committed state of the current set.
+	set api.DataSet
+	// mayBeCurrent has the standbys that are in the set, or that a proposal may still put there. Propose adds to it,
+	// and a new revision of the set resets it.
+	mayBeCurrent map[string]bool
+	// standbys has the last version that each standby has confirmed.
+	standbys map[string]timedVersion
+	// newest is the last version that the holder has captured.
+	newest timedVersion
+	// ended is when the program has ended, or zero.
+	ended time.Time
+	// final means that newest is the last version of the program.
+	final bool
+	// safe is the result of Safe. It never goes back.
+	safe Version
 }
 
-// mark is a version, and the last instant at which the holder's folders are known to have been in it.
-type mark struct {
+// timedVersion is a version, and the last instant at which the holder's folders are known to have equalled it.
+type timedVersion struct {
 	version Version
 	at      time.Time
 }
 
 // NewTracker begins with the committed result of Decide, before the program starts on the version base.
 func NewTracker(set api.DataSet, base Version, maxLoss time.Duration, now time.Time) *Tracker {
-	t := &Tracker{maxLoss: maxLoss, standbys: map[string]mark{}}
+	t := &Tracker{maxLoss: maxLoss, standbys: map[string]timedVersion{}}
 	t.adopt(set)
-	for device := range t.bound {
-		t.standbys[device] = mark{base, now}
+	for device := range t.mayBeCurrent {
+		t.standbys[device] = timedVersion{base, now}
 	}
 	return t
 }
@@ -40,7 +47,8 @@ func NewTracker(set api.DataSet, base Version, maxLoss time.Duration, now time.T
 // SetMaxLoss changes the lag up to which a standby stays current.
 func (t *Tracker) SetMaxLoss(maxLoss time.Duration) { t.maxLoss = maxLoss }
 
-// Observe takes a committed state of the set. A new revision voids all earlier proposals.
+// Observe takes a committed state of the set. A new revision voids all earlier proposals, because each of them names
+// the revision that it replaces.
 func (t *Tracker) Observe(set api.DataSet) {
 	if set.Revision > t.set.Revision {
 		t.adopt(set)
@@ -49,22 +57,22 @@ func (t *Tracker) Observe(set api.DataSet) {
 
 func (t *Tracker) adopt(set api.DataSet) {
 	t.set = set
-	t.bound = map[string]bool{}
-	t.bind(set.Current)
+	t.mayBeCurrent = map[string]bool{}
+	t.countAsCurrent(set.Current)
 }
 
-func (t *Tracker) bind(devices []string) {
+func (t *Tracker) countAsCurrent(devices []string) {
 	for _, device := range devices {
 		if device != t.set.Device {
-			t.bound[device] = true
+			t.mayBeCurrent[device] = true
 		}
 	}
 }
 
-// Captured notes that the folders were in version v at an instant. So a standby of an idle program
-// stays current, even while it is off.
+// Captured notes that the folders equalled the version v at an instant. Each standby with that version is then up to
+// date as of that instant, so the standby of an idle program stays current even while it is off.
 func (t *Tracker) Captured(v Version, at time.Time) {
-	t.newest = mark{v, at}
+	t.newest = timedVersion{v, at}
 	for device, has := range t.standbys {
 		if has.version == v {
 			t.standbys[device] = t.newest
@@ -72,50 +80,56 @@ func (t *Tracker) Captured(v Version, at time.Time) {
 	}
 }
 
-// Backdate notes that the folders may have changed unseen from an instant on.
+// Backdate notes that the folders may have changed unseen from an instant on, so that each standby lags at least since
+// then.
 func (t *Tracker) Backdate(since time.Time) {
 	if t.newest.at.After(since) {
 		t.newest.at = since
 	}
 	for device, has := range t.standbys {
 		if has.at.After(since) {
-			t.standbys[device] = mark{has.version, since}
+			t.standbys[device] = timedVersion{has.version, since}
 		}
 	}
 }
 
-// End notes that the program has ended. A standby falls no further behind, however long the last read takes.
-func (t *Tracker) End(now time.Time) { t.ended = now }
+// NoteEnd notes that the program has ended. A standby then falls no further behind, however long the last capture
+// takes.
+func (t *Tracker) NoteEnd(now time.Time) { t.ended = now }
 
-// Finish notes that the program has ended in version v. From now on only that version is current.
-func (t *Tracker) Finish(v Version) {
+// NoteLastVersion notes that v is the last version of the program. From now on only a standby with that version is
+// current.
+func (t *Tracker) NoteLastVersion(v Version) {
 	t.newest.version = v
 	t.final = true
 }
 
-// Met takes a standby's own description of its copy, which may have been damaged or replaced.
-func (t *Tracker) Met(device string, c Copy) {
+// NoteCopy takes a standby's own description of its copy. If the copy has been damaged or replaced, what the standby
+// has confirmed no longer counts.
+func (t *Tracker) NoteCopy(device string, c Copy) {
 	if c.ID != t.set.ID || !c.Whole || c.Version.Before(t.standbys[device].version) {
 		delete(t.standbys, device)
 	}
 }
 
-// Confirmed notes that a standby has flushed the version that was captured at an instant.
+// Confirmed notes that a standby has flushed the version v, which was captured at the instant at.
 func (t *Tracker) Confirmed(device string, v Version, at, now time.Time) {
 	if v == t.newest.version {
 		at = t.newest.at
 	}
-	t.standbys[device] = mark{v, at}
+	t.standbys[device] = timedVersion{v, at}
 	lowest := v
 	for device, has := range t.standbys {
-		// Without waiting for those that are about to join, a slow standby would never reach a safe version.
-		if (t.bound[device] || t.within(device, t.maxLoss, now)) && has.version.Before(lowest) {
+		// A standby that is close enough to join holds the safe version back too. It may join only with the safe
+		// version, which a slow standby would otherwise never reach.
+		if (t.mayBeCurrent[device] || t.within(device, t.maxLoss, now)) && has.version.Before(lowest) {
 			lowest = has.version
 		}
 	}
-	for device := range t.bound {
+	for device := range t.mayBeCurrent {
 		if _, known := t.standbys[device]; !known {
-			return // its repair may end with any version
+			// This standby has lost its copy, and its repair may end with any version.
+			return
 		}
 	}
 	if t.safe.Before(lowest) {
@@ -123,21 +137,21 @@ func (t *Tracker) Confirmed(device string, v Version, at, now time.Time) {
 	}
 }
 
-// Safe returns a version that each device of the set has confirmed, and that each later one will have.
+// Safe returns a version that each device in the set has confirmed, and that each device will have when it joins.
 func (t *Tracker) Safe() Version { return t.safe }
 
-// Bound reports whether a standby may be in the set.
-func (t *Tracker) Bound(device string) bool { return t.bound[device] }
+// MayBeCurrent reports whether a standby is in the set, or a proposal may still put it there.
+func (t *Tracker) MayBeCurrent(device string) bool { return t.mayBeCurrent[device] }
 
 // Has reports whether v is the last version that a standby has confirmed.
 func (t *Tracker) Has(device string, v Version) bool { return t.standbys[device].version == v }
 
-// Confirms reports whether a standby has confirmed any version of a run.
+// Confirms reports whether a standby has confirmed any version of a run. run is the Live version of that run.
 func (t *Tracker) Confirms(device string, run Version) bool {
 	return t.standbys[device].version.Live() == run
 }
 
-// Behind returns the age of the oldest change that a standby may lack. ok is false if it has no version.
+// Behind returns the age of the oldest change that a standby may lack. ok is false if the standby has no version.
 func (t *Tracker) Behind(device string, now time.Time) (lag time.Duration, ok bool) {
 	has, ok := t.standbys[device]
 	if !t.ended.IsZero() {
@@ -157,17 +171,18 @@ func (t *Tracker) within(device string, limit time.Duration, now time.Time) bool
 // Slack returns the time after which a standby would become overdue, if nothing happened until then.
 func (t *Tracker) Slack(now time.Time) time.Duration {
 	slack := t.maxLoss
-	for device := range t.bound {
-		lag, _ := t.Behind(device, now) // without a version it is endless
+	for device := range t.mayBeCurrent {
+		// A standby without a version gets the greatest possible lag.
+		lag, _ := t.Behind(device, now)
 		slack = min(slack, t.maxLoss-lag)
 	}
 	return slack
 }
 
-// Overdue reports whether a device could take over that lacks too much. The holder must then neither
-// extend its lease nor, after Finish, release the lock.
+// Overdue reports whether a standby that lacks too much could still take over. The holder must then not extend its
+// lease. After NoteLastVersion, it must not release the lock.
 func (t *Tracker) Overdue(now time.Time) bool {
-	for device := range t.bound {
+	for device := range t.mayBeCurrent {
 		if !t.within(device, t.maxLoss, now) {
 			return true
 		}
@@ -175,19 +190,22 @@ func (t *Tracker) Overdue(now time.Time) bool {
 	return false
 }
 
-// Propose returns the change that the holder should commit now, if there is one. A standby joins with
-// half of the allowed loss, so that one at the limit does not fill the log.
+// Propose returns the change of the set that the holder should commit now, and reports whether one is needed. A standby
+// joins only within half of the allowed loss, or a standby at the limit would fill the log by joining and leaving.
 func (t *Tracker) Propose(token uint64, pinned bool, now time.Time) (change api.DataChange, needed bool) {
 	current := []string{t.set.Device}
 	for device, has := range t.standbys {
-		stays := t.bound[device] && t.within(device, t.maxLoss, now)
+		stays := t.mayBeCurrent[device] && t.within(device, t.maxLoss, now)
 		joins := t.within(device, t.maxLoss/2, now) && !has.version.Before(t.safe)
+		// A pinned holder may run without a quorum, and could then not remove a standby that falls behind.
 		if !pinned && (stays || joins) {
 			current = append(current, device)
 		}
 	}
 	slices.Sort(current)
-	t.bind(current)
+	// The proposal may commit at any time from now on, even if its answer is an error.
+	t.countAsCurrent(current)
 	change = api.DataChange{Revision: t.set.Revision, Token: token, ID: t.set.ID, Current: current, BeganEmpty: t.set.BeganEmpty}
+	// A change to the same set is needed too if it voids a proposal that may add an overdue standby.
 	return change, !slices.Equal(current, t.set.Current) || t.Overdue(now)
 }

@@ -10,39 +10,45 @@ type Fitness string
 
 // A device of an earlier release sends no Fitness, and counts as Fit.
 const (
-	Fit     Fitness = "fit"
-	Pending Fitness = "pending" // its obstacle may pass by itself, as when it has no network address yet
-	Unfit   Fitness = "unfit"   // it is drained, its card has failed, or its wrapper ends
+	Fit Fitness = "fit"
+	// Pending means that the obstacle may pass by itself, as when the device has no network address yet.
+	Pending Fitness = "pending"
+	// Unfit means that the device is drained, that its card has failed, or that its supervisor is ending.
+	Unfit Fitness = "unfit"
 )
 
 // Peer is what another device has told a new holder.
 type Peer struct {
 	Copy
-	Name    string // for people
+	// Name is the name of the device, for messages.
+	Name    string
 	Fitness Fitness
-	// Starting is true while a device lives but cannot name its copy yet. That copy may be the newest.
+	// Starting means that the device is alive, but cannot name its copy yet. That copy may be the newest.
 	Starting bool
-	// Waiting is true while a device leaves the lock to a third one. Its own turns limit that, so it uses none here.
+	// Waiting means that the device is itself leaving the lock to a third device. Its own turns limit that wait, so it
+	// uses up none of the turns that this device gives it.
 	Waiting bool
-	Full    bool // it cannot open its Copy, which may be whole
-	// Witness is true for the last holder, and for a device that has heard a holder since its own start.
-	Witness bool
+	// DiskFull means that the device cannot open its copy for lack of room. That copy may still be whole.
+	DiskFull bool
+	// KnowsHolder means that the device is the last holder, or has heard a holder since its own start.
+	KnowsHolder bool
 }
 
-// Turn is the time for which a device that has yielded leaves the lock to the others.
-const Turn = 3 * time.Second
+// TurnLength is the time for which a device that has yielded leaves the lock to the others.
+const TurnLength = 3 * time.Second
 
-// A peer that does not use its turns must not keep the service down. They are counted, and not timed, because
-// each one needs the lock. So a time without a quorum uses none of them.
+// A peer that does not take the lock must not keep the service down, so its turns are limited: to about 12 s if it is
+// fit, and to about 30 s if it is not ready yet. Turns are counted and not timed, because each turn needs the lock. A
+// time without a quorum therefore uses up none of them.
 const (
 	fitTurns     = 4
 	pendingTurns = 10
 )
 
-// ErrYield is the kind of a Yield and of an Absence.
+// ErrYield is wrapped by each Yield and each Absence.
 var ErrYield = errors.New("another device goes first")
 
-// Yield is the answer of Decide that leaves the lock to a peer.
+// Yield is the error with which Decide leaves the lock to a peer.
 type Yield struct {
 	Device string
 	Peer   Peer
@@ -57,21 +63,22 @@ func (y Yield) Error() string {
 
 func (Yield) Unwrap() error { return ErrYield }
 
-// Turns counts how often a device has yielded since the current set last changed.
-type Turns map[turn]int
+// Turns counts how often this device has yielded to each peer since the current set last changed.
+type Turns map[turnKey]int
 
-// turn gives a peer new turns when it has got further: from starting to pending, and from there to fit.
-type turn struct {
+// turnKey names a peer in one step of its start. The peer thus gets new turns when it has got further: from starting to
+// pending, and from there to fit.
+type turnKey struct {
 	device            string
 	starting, pending bool
 }
 
-func turnOf(y Yield) turn { return turn{y.Device, y.Peer.Starting, y.Peer.Fitness == Pending} }
+func turnKeyOf(y Yield) turnKey { return turnKey{y.Device, y.Peer.Starting, y.Peer.Fitness == Pending} }
 
-// Give counts one turn.
+// Give counts one turn for the peer of a Yield.
 func (t Turns) Give(y Yield) {
 	if !y.Peer.Waiting {
-		t[turnOf(y)]++
+		t[turnKeyOf(y)]++
 	}
 }
 
@@ -81,9 +88,9 @@ func (t Turns) remain(y Yield) bool {
 	case y.Peer.Waiting:
 		return true
 	case y.Peer.Starting || y.Peer.Fitness == Pending:
-		return t[turnOf(y)] < pendingTurns
+		return t[turnKeyOf(y)] < pendingTurns
 	}
-	return t[turnOf(y)] < fitTurns
+	return t[turnKeyOf(y)] < fitTurns
 }
 
 // outranks reports whether a current peer has, or may have, newer data on which it could run the program.

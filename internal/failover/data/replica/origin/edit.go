@@ -5,27 +5,32 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
-// MaxEdited limits the edited files that the state names. Beyond it, it names their folders.
+// MaxEdited limits the edited files that the state names. Beyond it, the state names their folders.
 const MaxEdited = 100
 
-// Edit is what a person has changed in folders that were a version. The saved state that gets it names it.
+// Edit describes what a person has changed in folders that were a version, so that the saved state of that content can
+// name the change.
 type Edit struct {
-	Folder string `json:"folder,omitempty"` // was replaced as a whole
-	// Emptied is a folder that has lost all of its files. No saved state tells of that, so it becomes a Swap.
+	// Folder is a folder that was replaced as a whole.
+	Folder string `json:"folder,omitempty"`
+	// Emptied is a folder that has lost all of its files. No saved state would show that, so NoteRefill turns it into a
+	// Swap.
 	Emptied string `json:"emptied,omitempty"`
-	// Path is the first of Count entries that differ. A database counts as one, and any entry but Path may count
-	// with each look. Paths are not always UTF-8.
+	// Path is the first of Count entries that differ. It is not always UTF-8. A database counts as one entry. Count may
+	// be too high, because each look may count the entries other than Path again.
 	Path  []byte `json:"path,omitempty"`
 	Count int    `json:"count,omitempty"`
-	// Closed is true once the stored hashes are no longer those from just before the edit.
+	// Closed means that the stored hashes are no longer those from just before the edit, so that a comparison with them
+	// must not replace this description.
 	Closed bool `json:"closed,omitempty"`
 }
 
-// lastChange estimates when the folders got their present content. The dates of files may be any.
+// lastChange estimates when the folders got their present content. Files can have any date, so the newest date is kept
+// between the last known change and now.
 func (s *State) lastChange(newestFile, now time.Time) time.Time {
 	switch {
 	case newestFile.After(now):
@@ -39,56 +44,65 @@ func (s *State) lastChange(newestFile, now time.Time) time.Time {
 	return cmp.Or(newestFile, s.Time)
 }
 
-// WaitsForEdits reports whether the journal must stay as it is.
-func (s State) WaitsForEdits() bool { return len(s.Edited) > 0 && s.Replaying == 0 }
+// WaitsForEdits reports whether the journal must not be replayed, because it would change files that a person has
+// edited.
+func (s State) WaitsForEdits() bool { return len(s.EditedInJournal) > 0 && s.Replaying == 0 }
 
-// UndoEdit ends the wait of the journal if folders with this outline are again those of the stored hashes.
+// UndoEdit makes the folders a version again if their outline shows that a person has put the edited files back. The
+// journal may then be replayed.
 func (s *State) UndoEdit(outline uint64, hashes *tree.Index) (undone bool) {
-	if s.Reason != history.Edited || outline != hashes.Sums().Outline {
+	if s.Reason != packstore.Edited || outline != hashes.Sums().Outline {
 		return false
 	}
 	s.Sums = hashes.Sums()
-	s.Reason = history.Routine
-	s.Edited = nil
+	s.Reason = packstore.Routine
+	s.EditedInJournal = nil
 	s.Edit = Edit{}
 	s.enter(Following)
 	return true
 }
 
-// NameEdit precedes TakeEdit. It takes the sorted names that differ from the stored hashes, and an emptied folder or "".
-// fit says that those hashes have described the folders until now.
-func (s *State) NameEdit(names []string, emptied string, fit bool) {
-	d := &s.Edit
-	if s.Reason != history.Edited {
-		*d = Edit{}
+// NameEdit records which files a person has changed, and is called before TakeEdit. names has the sorted paths that
+// differ from the stored hashes, and emptied is an emptied folder or "". hashesFit says that those hashes have
+// described the folders until now.
+func (s *State) NameEdit(names []string, emptied string, hashesFit bool) {
+	edit := &s.Edit
+	if s.Reason != packstore.Edited {
+		*edit = Edit{}
 	}
-	d.Emptied = cmp.Or(emptied, d.Emptied)
+	edit.Emptied = cmp.Or(emptied, edit.Emptied)
 	switch {
-	case len(names) == 0 || (d.Closed && !fit):
-	case d.Count > 0 && fit: // a Scan has stored the earlier edit
-		d.Count += len(slices.DeleteFunc(names, func(p string) bool { return p == string(d.Path) }))
-		d.Closed = true
-	case fit || s.Reason == history.Edited:
-		d.Path = []byte(names[0])
-		d.Count = len(names)
+	case len(names) == 0 || (edit.Closed && !hashesFit):
+	// A scan has stored the earlier edit in the hashes, so names has only the files of a further edit.
+	case edit.Count > 0 && hashesFit:
+		edit.Count += len(slices.DeleteFunc(names, func(p string) bool { return p == string(edit.Path) }))
+		edit.Closed = true
+	case hashesFit || s.Reason == packstore.Edited:
+		edit.Path = []byte(names[0])
+		edit.Count = len(names)
 	}
 }
 
-// ForgetEdit takes the place of NameEdit where no stored hashes tell what has changed.
+// ForgetEdit is called in place of NameEdit if there are no stored hashes that could tell what has changed.
 func (s *State) ForgetEdit() {
 	s.Edit = Edit{}
 }
 
-// Change is what a look has found in folders that differ from the state.
+// Change describes folders whose files differ from the state.
 type Change struct {
-	Outline      uint64
-	NewestFile   time.Time
-	Behind       bool     // the journal has a version that the folders lack
-	KeepsJournal bool     // that version was confirmed, and can be read
-	InJournal    [][]byte // the changed paths for which it has operations
+	// Outline is the tree.Sums.Outline of the folders as they are now.
+	Outline    uint64
+	NewestFile time.Time
+	// Behind means that the journal has a version that the folders lack.
+	Behind bool
+	// KeepsJournal means that this version was confirmed, and can be read.
+	KeepsJournal bool
+	// InJournal has the changed paths for which the journal has operations.
+	InJournal [][]byte
 }
 
-// TakeEdit records that somebody has changed the files.
+// TakeEdit records that somebody has changed the files. The edit stays the service's data only on an author that is not
+// behind.
 func (s *State) TakeEdit(c Change, now time.Time) {
 	next := Foreign
 	switch {
@@ -97,12 +111,14 @@ func (s *State) TakeEdit(c Change, now time.Time) {
 	case !c.Behind && s.Phase.Author():
 		next = Authoring
 	}
-	reason := history.Edited
+	reason := packstore.Edited
+	// Only a change of a version counts as an edit that must be kept. In Authoring the program itself may have made the
+	// change, and content that is not whole has its reason already.
 	if s.Phase == Authoring || !s.Whole {
 		reason = s.Reason
 	}
-	s.leave(reason, next)
-	s.Edited = c.InJournal
+	s.invalidate(reason, next)
+	s.EditedInJournal = c.InJournal
 	s.Sums = tree.Sums{Outline: c.Outline}
 	s.Time = s.lastChange(c.NewestFile, now)
 }
@@ -110,13 +126,13 @@ func (s *State) TakeEdit(c Change, now time.Time) {
 // AbortFilling records that somebody has changed the files of a first copy.
 func (s *State) AbortFilling(changed time.Time) {
 	s.Time = changed
-	s.leave(history.Edited, Foreign)
+	s.invalidate(packstore.Edited, Foreign)
 }
 
-// EditName names for people what a person has changed, or returns "".
+// EditName describes for people what a person has changed, or returns "".
 func (s State) EditName(abs func(p string) string) string {
 	switch d := s.Edit; {
-	case s.Reason != history.Edited:
+	case s.Reason != packstore.Edited:
 		return ""
 	case d.Folder != "":
 		return d.Folder

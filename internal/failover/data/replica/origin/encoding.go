@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// Format also stands for the formats of the other files of the store.
+	// Format is the version of state.json, and of all other files of the store.
 	Format = 3
-	// The state ends with this field: the CRC-32 of all that precedes it.
+	// checksumField ends the state. Its value is the CRC-32 of all that precedes it.
 	checksumField = `,"checksum":`
 )
 
@@ -36,7 +36,8 @@ func Decode(text []byte) (s State, err error) {
 	if end >= 0 || s.Format > Format {
 		return s, nil
 	}
-	var old flags
+	// Only format 1 has no checksum. A later state whose checksum is lost must not pass for one of that format.
+	var old format1Flags
 	if s.Format != 1 || s.Phase != "" || json.Unmarshal(text, &old) != nil {
 		return State{}, journal.ErrDamaged
 	}
@@ -44,11 +45,12 @@ func Decode(text []byte) (s State, err error) {
 	return s, nil
 }
 
-// AsInJSON returns a text as it comes back from JSON, which replaces each byte that is not UTF-8.
+// AsInJSON returns a text as it comes back from JSON, which replaces each byte that is not UTF-8. A path must pass
+// through it before it is compared with a stored path.
 func AsInJSON(text string) string { return string([]rune(text)) }
 
-// flags stand for the phase in format 1.
-type flags struct {
+// format1Flags has the fields with which format 1 stored the phase.
+type format1Flags struct {
 	Whole   bool `json:"whole"`
 	Author  bool `json:"author"`
 	Unique  bool `json:"unique"`
@@ -56,7 +58,7 @@ type flags struct {
 	Tainted bool `json:"tainted"`
 }
 
-func (f flags) phase() Phase {
+func (f format1Flags) phase() Phase {
 	switch {
 	case f.Filling:
 		return Filling

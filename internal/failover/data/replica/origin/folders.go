@@ -7,17 +7,21 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 )
 
-// Mark tells a folder from one that has taken its place.
+// Mark identifies a folder, so that another folder at the same path is noticed.
 type Mark struct {
-	Path   string `json:"path"`
-	Mount  string `json:"mount"`
-	Bind   string `json:"bind,omitempty"` // a mount point below Mount
-	Disk   string `json:"disk,omitempty"` // as tree.DiskOf; releases up to 0.5 have stored none
-	Inode  uint64 `json:"inode"`
-	Filled bool   `json:"filled,omitempty"` // only up to date for an author
+	Path string `json:"path"`
+	// Mount is the mount point of the folder's file system.
+	Mount string `json:"mount"`
+	// Bind is the point of a bind mount below Mount, or "".
+	Bind string `json:"bind,omitempty"`
+	// Disk identifies the file system, as tree.DiskOf does. It is empty in the marks of releases up to 0.5.
+	Disk  string `json:"disk,omitempty"`
+	Inode uint64 `json:"inode"`
+	// Filled means that the folder has files. It is kept up to date only on an author.
+	Filled bool `json:"filled,omitempty"`
 }
 
 // folderFate is what has become of a folder since its mark was stored.
@@ -25,15 +29,22 @@ type folderFate int
 
 const (
 	folderIntact folderFate = iota
+	// folderDropped means that the folder is no longer one of the service's.
 	folderDropped
+	// folderUnmounted means that the folder's disk is not mounted.
 	folderUnmounted
-	folderEmptied  // it has lost its files, and is on the same disk and mount
-	folderVacant   // it is empty, and may be what a failed mount has left
-	folderSwapped  // another folder with files has taken its place
-	folderRevealed // the end of a bind mount shows the files that it has covered
+	// folderEmptied means that the folder has lost its files, and is on the same disk and mount as before.
+	folderEmptied
+	// folderVacant means that the folder is empty, and may be what a failed mount has left.
+	folderVacant
+	// folderSwapped means that another folder with files has taken its place.
+	folderSwapped
+	// folderRevealed means that a bind mount has ended, so that the files which it covered show.
+	folderRevealed
 )
 
-// fateOf looks for a folder among the present marks. knowsFilled says that old.Filled is up to date.
+// fateOf finds a folder among the present marks, and returns what has become of it. knowsFilled says that old.Filled is
+// up to date.
 func (s *State) fateOf(old Mark, marks []Mark, knowsFilled bool) folderFate {
 	i := slices.IndexFunc(marks, func(m Mark) bool { return m.Path == old.Path })
 	if i < 0 {
@@ -41,7 +52,9 @@ func (s *State) fateOf(old Mark, marks []Mark, knowsFilled bool) folderFate {
 	}
 	now := marks[i]
 	replaced := now.Inode != old.Inode
+	// A mount point is a prefix of the folder's path, so a shorter one means that a mount has ended.
 	empty := !now.Filled && (replaced || (knowsFilled && old.Filled))
+	// A missing bind mount counts only with another inode, because a sandbox may show the same folder without it.
 	unbound := (replaced || s.Vacated) && len(cmp.Or(now.Bind, now.Mount)) < len(old.Bind)
 	inPlace := !unbound && s.sameDisk(old, now)
 	switch {
@@ -59,7 +72,8 @@ func (s *State) fateOf(old Mark, marks []Mark, knowsFilled bool) folderFate {
 	return folderIntact
 }
 
-// sameDisk goes by the inode for a mark without a Disk. That of a vacated folder is no longer the program's.
+// sameDisk reports whether two marks are on the same file system. For an old mark without a Disk it compares the
+// inodes. That proves nothing once the folders are vacated, because the mark then has the inode of the wrong folder.
 func (s *State) sameDisk(old, now Mark) bool {
 	if old.Disk == "" {
 		return old.Inode == now.Inode && !s.Vacated
@@ -67,12 +81,12 @@ func (s *State) sameDisk(old, now Mark) bool {
 	return old.Disk == now.Disk
 }
 
-// OnKnownDisk reports whether a folder is on the file system on which the state has it.
+// OnKnownDisk reports whether a folder is on the file system that the state has recorded for it.
 func (s State) OnKnownDisk(now Mark) bool {
 	return slices.ContainsFunc(s.Folders, func(old Mark) bool { return samePath(old, now) && s.sameDisk(old, now) })
 }
 
-// LostFolder returns a folder without which a program has started, or "".
+// LostFolder returns a folder that was missing or empty when a program started, or "".
 func (s State) LostFolder(marks []Mark) string {
 	for _, old := range s.Folders {
 		if fate := s.fateOf(old, marks, true); fate != folderIntact && fate != folderSwapped {
@@ -82,51 +96,66 @@ func (s State) LostFolder(marks []Mark) string {
 	return ""
 }
 
-// AllInPlace reports whether empty folders with these marks would all be on the disks and mounts of the state.
+// AllInPlace reports whether empty folders with these marks would all be on the disks and mounts that the state has
+// recorded.
 func (s State) AllInPlace(places []Mark) bool {
 	return !slices.ContainsFunc(s.Folders, func(old Mark) bool { return s.fateOf(old, places, true) != folderEmptied })
 }
 
-// SameExclude reports whether these are the patterns of the state.
+// SameExclude reports whether these are the patterns of --exclude that the state has recorded.
 func (s State) SameExclude(patterns []string) bool {
 	return slices.EqualFunc(s.Exclude, patterns, func(a, b string) bool { return AsInJSON(a) == AsInJSON(b) })
 }
 
-// Seen is the result of a look at the folders themselves.
+// Seen is the result of a look at the folders themselves, and not at their files.
 type Seen struct {
-	Marks     []Mark
-	Exclude   []string
-	Uncovered bool // there are files that only the patterns of the state exclude
-	Behind    bool // the journal has a version that the folders lack
-	At        time.Time
+	Marks   []Mark
+	Exclude []string
+	// Uncovered means that there are files which the state's patterns exclude, and the present patterns do not.
+	Uncovered bool
+	// Behind means that the journal has a version that the folders lack.
+	Behind bool
+	At     time.Time
 }
 
 // Verdict is what the store has to do about the folders.
 type Verdict struct {
-	Unmounted string // a mount point without which the copy must not be used, or ""
-	Changed   bool   // AdoptFolders must follow
-	// Reordered is true if the stored hashes must go. They name the folders by their places in the list.
+	// Unmounted is a mount point without which the copy must not be used, or "".
+	Unmounted string
+	// Changed means that AdoptFolders must be called.
+	Changed bool
+	// Reordered means that the stored hashes must be dropped, because they name the folders by their places in the
+	// list.
 	Reordered bool
 }
 
 // survey sums up the fates of all folders.
 type survey struct {
-	rests     bool // the program has ended here in order
-	cutOff    bool // it ran here until the device stopped
+	// stoppedCleanly means that the program has ended here in order, and that no newer version has arrived.
+	stoppedCleanly bool
+	// cutOff means that the program ran here until the device stopped, and that no newer version has arrived.
+	cutOff bool
+	// unmounted is the first mount point that is missing.
 	unmounted string
-	swapped   string   // the last such folder
-	changed   []string // those that are swapped or vacant
-	emptied   bool
-	missing   bool // one is vacant or revealed
-	usable    bool // a program could go on with at least one
-	vacated   bool // the next value of State.Vacated
+	// swapped is the last folder that is swapped.
+	swapped string
+	// changed has the folders that are swapped or vacant.
+	changed []string
+	emptied bool
+	// missing means that a folder is vacant or revealed.
+	missing bool
+	// usable means that a program could go on with at least one folder.
+	usable bool
+	// vacated is the next value of State.Vacated.
+	vacated bool
 }
 
 func (s *State) survey(seen Seen) survey {
-	v := survey{rests: s.StoppedCleanly(seen.Behind), cutOff: s.CutOff() && !seen.Behind}
+	v := survey{stoppedCleanly: s.StoppedCleanly(seen.Behind), cutOff: s.CutOff() && !seen.Behind}
 	for _, old := range s.Folders {
-		fate := s.fateOf(old, seen.Marks, v.rests || v.cutOff)
-		if fate == folderEmptied && !v.rests { // the check of a file system after a power cut may do that
+		fate := s.fateOf(old, seen.Marks, v.stoppedCleanly || v.cutOff)
+		// After a power cut, the check of the file system may have emptied the folder, so that is no person's wish.
+		if fate == folderEmptied && !v.stoppedCleanly {
 			fate = folderVacant
 		}
 		switch fate {
@@ -148,24 +177,25 @@ func (s *State) survey(seen Seen) survey {
 			v.missing = true
 		}
 	}
-	if v.rests && v.missing {
+	if v.stoppedCleanly && v.missing {
 		v.vacated = slices.EqualFunc(seen.Marks, s.Folders, samePath)
 	}
 	return v
 }
 
-// next lets only an author add or drop a folder, and only one that rests empty or replace one.
-func (v survey) next() Phase {
+// nextPhase returns the phase after the folders have changed. They stay the program's own if it was stopped in order,
+// or if it was cut off and no folder was swapped. A missing folder always makes them foreign.
+func (v survey) nextPhase() Phase {
 	switch {
 	case v.missing || !v.usable:
 		return Foreign
-	case v.rests, v.cutOff && v.swapped == "":
+	case v.stoppedCleanly, v.cutOff && v.swapped == "":
 		return Authoring
 	}
 	return Foreign
 }
 
-// JudgeFolders notices other folders than those of the state.
+// JudgeFolders reports how the folders that were seen differ from those of the state.
 func (s State) JudgeFolders(seen Seen) Verdict {
 	v := s.survey(seen)
 	if v.unmounted != "" {
@@ -173,6 +203,7 @@ func (s State) JudgeFolders(seen Seen) Verdict {
 	}
 	same := slices.EqualFunc(seen.Marks, s.Folders, sameInode) && s.SameExclude(seen.Exclude)
 	news := v.missing || v.emptied
+	// Vacated folders are known to be missing, so only the end of that condition is news.
 	if s.Vacated {
 		news = !v.vacated
 	}
@@ -180,15 +211,16 @@ func (s State) JudgeFolders(seen Seen) Verdict {
 	return Verdict{Changed: news || !same, Reordered: n > len(seen.Marks) || !slices.EqualFunc(seen.Marks[:n], s.Folders, sameBase)}
 }
 
-// AdoptFolders makes the folders that were seen those of the state.
+// AdoptFolders makes the folders that were seen those of the state, and sets the phase and the reason that follow.
 func (s *State) AdoptFolders(seen Seen) {
 	v := s.survey(seen)
 	swap := Swap{Folder: strings.Join(v.changed, ", "), After: s.LastNumber}
-	reason := history.Edited
+	reason := packstore.Edited
 	switch {
 	case v.cutOff && v.swapped != "":
 		s.Swap = swap
-		s.Edit = Edit{Closed: true} // it has a warning of its own
+		// The Swap warns of this change, so the edit needs no name of its own.
+		s.Edit = Edit{Closed: true}
 	case v.cutOff && len(v.changed) > 0:
 		s.Swap = swap
 		s.Swap.Vacant = seen.At
@@ -196,14 +228,15 @@ func (s *State) AdoptFolders(seen Seen) {
 	case v.swapped != "", v.missing, v.emptied:
 		s.Edit = Edit{Folder: v.swapped}
 	case s.gainsFiles(seen.Marks) || seen.Uncovered:
-		reason = history.OwnData // unless the program starts on them
+		// The added files were never replicated, so they are kept unless the program starts on them.
+		reason = packstore.OwnData
 	default:
 		reason = s.Reason
 	}
-	s.leave(reason, v.next())
+	s.invalidate(reason, v.nextPhase())
 	marks := slices.Clone(seen.Marks)
 	if v.vacated {
-		marks = awaited(s.Folders, marks)
+		marks = keepMissing(s.Folders, marks)
 	}
 	s.Vacated = v.vacated
 	s.Folders = marks
@@ -211,8 +244,9 @@ func (s *State) AdoptFolders(seen Seen) {
 	s.Version = s.Version.Live()
 }
 
-// awaited returns the marks with which the same folders remain vacant or revealed.
-func awaited(old, marks []Mark) []Mark {
+// keepMissing returns the new marks, but with the disk, the bind mount and the files of the old ones. The folders thus
+// stay vacant or revealed at each further look, until what is missing is back.
+func keepMissing(old, marks []Mark) []Mark {
 	for i := range marks {
 		marks[i].Filled = marks[i].Filled || old[i].Filled
 		marks[i].Bind = old[i].Bind
@@ -221,7 +255,7 @@ func awaited(old, marks []Mark) []Mark {
 	return marks
 }
 
-// gainsFiles reports whether a folder that is added to a copy has files.
+// gainsFiles reports whether a folder that is added to an existing copy has files.
 func (s *State) gainsFiles(marks []Mark) bool {
 	return len(s.Folders) > 0 && slices.ContainsFunc(marks, func(m Mark) bool {
 		return m.Filled && !slices.ContainsFunc(s.Folders, func(old Mark) bool { return old.Path == m.Path })

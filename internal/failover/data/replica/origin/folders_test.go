@@ -18,21 +18,50 @@ func TestFolders(t *testing.T) {
 	}
 	other := Mark{Path: "/etc/app", Mount: "/", Disk: "card", Inode: 3, Filled: true}
 	for _, c := range []struct {
-		fate                   string
-		change                 func(*Mark)
-		standby, cutOff, rests string
+		fate   string
+		change func(*Mark)
+		// Each result has the phase, the reason, and whether the folders are vacated or a warning is stored.
+		standby, cutOff, stopped string
 	}{
-		{"intact", func(*Mark) {}, "same", "same", "same"},
-		{"unmounted", func(m *Mark) { m.Mount = "/" }, "refused", "refused", "refused"},
-		{"emptied", func(m *Mark) { m.Filled = false }, "same", "foreign edited warns", "authoring edited"},
-		{"made anew", func(m *Mark) { m.Filled = false; m.Inode++ }, "foreign edited", "foreign edited warns", "authoring edited"},
-		{"on an empty disk", func(m *Mark) { m.Filled = false; m.Disk = "new" }, "same", "foreign edited warns", "foreign edited vacated"},
-		{"swapped", func(m *Mark) { m.Inode++ }, "foreign edited", "foreign edited warns", "authoring edited"},
-		{"revealed", func(m *Mark) { m.Bind = ""; m.Inode++ }, "foreign edited", "foreign edited", "foreign edited vacated"},
-		{"dropped for an empty one", func(m *Mark) { *m = Mark{Path: "/new"} }, "foreign", "authoring", "authoring"},
-		{"dropped for one with files", func(m *Mark) { m.Path = "/new" }, "foreign own", "authoring own", "authoring own"},
+		{
+			fate: "intact", change: func(*Mark) {},
+			standby: "same", cutOff: "same", stopped: "same",
+		},
+		{
+			fate: "unmounted", change: func(m *Mark) { m.Mount = "/" },
+			standby: "refused", cutOff: "refused", stopped: "refused",
+		},
+		{
+			fate: "emptied", change: func(m *Mark) { m.Filled = false },
+			standby: "same", cutOff: "foreign edited warns", stopped: "authoring edited",
+		},
+		{
+			fate: "made anew", change: func(m *Mark) { m.Filled = false; m.Inode++ },
+			standby: "foreign edited", cutOff: "foreign edited warns", stopped: "authoring edited",
+		},
+		{
+			fate: "on an empty disk", change: func(m *Mark) { m.Filled = false; m.Disk = "new" },
+			standby: "same", cutOff: "foreign edited warns", stopped: "foreign edited vacated",
+		},
+		{
+			fate: "swapped", change: func(m *Mark) { m.Inode++ },
+			standby: "foreign edited", cutOff: "foreign edited warns", stopped: "authoring edited",
+		},
+		{
+			fate: "revealed", change: func(m *Mark) { m.Bind = ""; m.Inode++ },
+			standby: "foreign edited", cutOff: "foreign edited", stopped: "foreign edited vacated",
+		},
+		{
+			fate: "dropped for an empty one", change: func(m *Mark) { *m = Mark{Path: "/new"} },
+			standby: "foreign", cutOff: "authoring", stopped: "authoring",
+		},
+		{
+			fate: "dropped for one with files", change: func(m *Mark) { m.Path = "/new" },
+			standby: "foreign own", cutOff: "authoring own", stopped: "authoring own",
+		},
 	} {
-		wants := append(slices.Repeat([]string{c.standby}, 6), c.cutOff, c.rests, c.rests)
+		// The first six copies are not the program's. The seventh was cut off, and the last two were stopped cleanly.
+		wants := append(slices.Repeat([]string{c.standby}, 6), c.cutOff, c.stopped, c.stopped)
 		for i, from := range copies {
 			s := State{Phase: from.phase, Ended: from.ended, Folders: []Mark{other, usb}}
 			seen := Seen{Marks: []Mark{other, usb}, Behind: from.behind}

@@ -8,52 +8,61 @@ import (
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
-// maxStarts is the number of takeovers after which a returning device can still tell what they have lost.
+// maxStarts is the number of takeovers after which a returning device can still tell which of its changes they have
+// lost.
 const maxStarts = 16
 
-// Start is a takeover. All changes after its base are no part of the data any more.
+// Start records a takeover. Changes that the previous holder made after the version Base are no longer part of the
+// data.
 type Start struct {
 	ID    string           `json:"id"`
 	Token uint64           `json:"token"`
 	Base  takeover.Version `json:"base"`
-	Time  time.Time        `json:"time"`            // of the base
-	Sums  tree.Sums        `json:"sums"`            // of the base
-	Names uint64           `json:"names,omitempty"` // sumOfNames of the base, or 0
+	// Time and Sums are those of the version Base.
+	Time time.Time `json:"time"`
+	Sums tree.Sums `json:"sums"`
+	// Names is the store's sum of the names in that version, or 0.
+	Names uint64 `json:"names,omitempty"`
 }
 
-// Loss has the changes of this device that a takeover on an older copy has left behind. Its times are only shown
+// Loss describes the changes of this device that a takeover on an older copy has left behind. Its times are only shown
 // to people.
 type Loss struct {
-	Point uint64    `json:"point"` // the saved state that has them, or 0 until there is one
+	// Point is the saved state that has the changes, or 0 until there is one.
+	Point uint64    `json:"point"`
 	From  time.Time `json:"from"`
 	To    time.Time `json:"to"`
-	// Unsent is true if the program made them here, and no standby had confirmed them.
+	// Unsent means that the program made the changes here, and that no standby had confirmed them.
 	Unsent bool      `json:"unsent,omitempty"`
 	Found  time.Time `json:"found"`
 }
 
-// Unsaved reports whether the changes are only in the folders.
+// Unsaved reports whether there are lost changes that are only in the folders so far.
 func (l Loss) Unsaved() bool { return l.Point == 0 && !l.Found.IsZero() }
 
-// forgetUnsavedLoss is called when the folders get other content.
+// forgetUnsavedLoss drops the record of a loss that no saved state has. It is called when the folders get other
+// content.
 func (s *State) forgetUnsavedLoss() {
 	if s.Loss.Unsaved() {
 		s.Loss = Loss{}
 	}
 }
 
-// Swap is a folder that somebody has put in the place of the program's own.
+// Swap records that a folder of the program was replaced, or was found empty.
 type Swap struct {
 	Folder string `json:"folder"`
-	// After is the highest number of a saved state at that time. The folder becomes a later one.
+	// After is the highest number of a saved state at that time. The files of the new folder go into a later state.
 	After uint64 `json:"after"`
-	// Vacant is when a folder was found without files, so that nothing is to be brought back. It is zero for any other.
+	// Vacant is when the folder was found without files, so that there is nothing to bring back. It is zero if the
+	// folder had files.
 	Vacant time.Time `json:"vacant,omitzero"`
 }
 
-// NoteRefill is called before the data of a holder arrives, which gives an emptied folder its files back.
+// NoteRefill is called before the data of a holder arrives, which gives an emptied folder its files back. It records
+// the emptied folder, so that a person still learns of it.
 func (s *State) NoteRefill(now time.Time) {
-	// The warning about a replaced folder that is yet to be saved tells how to get its files, so it stays.
+	// An existing warning about a replaced folder that has yet to be saved stays, because it tells how to get those
+	// files.
 	unsaved := s.Swap.Folder != "" && s.Swap.After == s.LastNumber
 	if stays := unsaved && s.Swap.Vacant.IsZero(); s.Edit.Emptied != "" && !stays {
 		s.Swap = Swap{Folder: s.Edit.Emptied, After: s.LastNumber, Vacant: now}
@@ -61,8 +70,8 @@ func (s *State) NoteRefill(now time.Time) {
 	s.Edit.Emptied = ""
 }
 
-// Copied is a version that a standby has confirmed, with the last instant at which the program had not changed it.
-// After a takeover on that version, the loss begins no earlier, however old the version is.
+// Copied is a version that a standby has confirmed, with the last instant at which the folders still equalled it. After
+// a takeover on that version, the loss begins no earlier than that instant, however old the version is.
 type Copied struct {
 	Version takeover.Version `json:"version"`
 	Until   time.Time        `json:"until"`
@@ -75,7 +84,7 @@ func (s *State) AddStart(start Start) {
 	s.Starts = lastStarts(append(slices.Clone(s.Starts), start))
 }
 
-// LearnStarts takes the last takeovers from a holder.
+// LearnStarts takes the list of the last takeovers from a holder.
 func (s *State) LearnStarts(starts []Start) (changed bool) {
 	starts = lastStarts(starts)
 	same := func(a, b Start) bool { return a.ID == b.ID && a.Token == b.Token }
@@ -86,7 +95,7 @@ func (s *State) LearnStarts(starts []Start) (changed bool) {
 	return true
 }
 
-// NoteLoss follows the Diverge for changes that a takeover has left behind.
+// NoteLoss records the changes that a takeover has left behind. It is called after Diverge.
 func (s *State) NoteLoss(loss Loss) {
 	s.Loss = loss
 }

@@ -4,28 +4,29 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
 // Phase says where the content of the folders comes from, and whether other devices have it.
 type Phase string
 
-// The phases.
+// The package comment lists all changes between the phases.
 const (
 	// Foreign files are no version: they were never replicated, or have changed behind the Store's back.
 	Foreign Phase = "foreign"
-	// Tainted files are foreign, and the journal still has versions that were meant for the files before.
+	// Tainted files are foreign, while the journal still has confirmed versions that were meant for the files as they
+	// were before.
 	Tainted Phase = "tainted"
-	// Filling is a first copy. It bypasses the journal.
+	// Filling files are a first copy that is still arriving. It bypasses the journal.
 	Filling Phase = "filling"
-	// Following is a version that the holder has sent.
+	// Following files are a version that the holder has sent.
 	Following Phase = "following"
-	// Diverged is a version that the present holder never had.
+	// Diverged files are a version that the present holder never had.
 	Diverged Phase = "diverged"
 	// Authoring files belong to a program that runs here, or did until the device stopped.
 	Authoring Phase = "authoring"
-	// HandedOver is the last version of a program that ran here. A standby has it too.
+	// HandedOver files are the last version of a program that ran here. A standby has that version too.
 	HandedOver Phase = "handed-over"
 )
 
@@ -35,12 +36,12 @@ func (p Phase) Whole() bool { return p == Following || p == Diverged || p.Author
 // Author reports whether the program made the files here. A person may then edit them while it is stopped.
 func (p Phase) Author() bool { return p == Authoring || p == HandedOver }
 
-// Unique reports whether no other device may have the content.
+// Unique reports whether this device might hold the only copy of the content.
 func (p Phase) Unique() bool { return p != Filling && p != Following && p != HandedOver }
 
 // MustKeep reports whether the content of the folders must be kept until a person drops it.
 func (s State) MustKeep() bool {
-	return slices.Contains([]history.Reason{history.Initial, history.OwnData, history.Edited, history.Suspect}, s.Reason) || (s.Reason == history.Replaced && s.Phase.Author())
+	return slices.Contains([]packstore.Reason{packstore.Initial, packstore.OwnData, packstore.Edited, packstore.Suspect}, s.Reason) || (s.Reason == packstore.Replaced && s.Phase.Author())
 }
 
 // CutOff reports whether the program ran here until the device or this process stopped.
@@ -58,8 +59,8 @@ func (s *State) unrecordedSince() time.Time {
 	return s.Stopped
 }
 
-// StoppedCleanly reports whether the program has ended here in order, and no other data has arrived since. What a person
-// then does to the folders is meant. behind says that the journal has a version.
+// StoppedCleanly reports whether the program has ended here in order, and no other data has arrived since. A change of
+// the folders is then a person's wish, and not a failure. behind says that the journal has a version.
 func (s State) StoppedCleanly(behind bool) bool {
 	if behind || s.CutOff() {
 		return false

@@ -5,23 +5,25 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/journal"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/takeover"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
-// Choose gives the present content a new ID. BeginRun follows.
+// Choose gives the present content a new ID, because a person has chosen it. BeginRun follows.
 func (s *State) Choose(id string) {
-	// Their warnings advise a restore, which must not be repeated.
+	// The warnings about a Swap and about a missed file advise a restore, which must not be repeated after this choice.
 	s.Swap = Swap{}
 	s.Missed = Missed{}
 	s.Copy = takeover.Copy{ID: id, Version: takeover.Version{}.Live(), Time: s.Time}
-	s.Ended = !s.CutOff() // so the stored hashes remain as certain as they were
+	// Ended keeps CutOff as it was, so the stored hashes stay as trustworthy as they were.
+	s.Ended = !s.CutOff()
 }
 
-// Claim gives the present content the Live version of a run. BeginRun follows.
+// Claim gives the present content the Live version of a new run. BeginRun follows.
 func (s *State) Claim(live takeover.Version, now time.Time) {
-	s.Stopped = s.unrecordedSince() // until this run records its own hashes
+	// Changes from before this run stay unrecorded until NoteHashesStored.
+	s.Stopped = s.unrecordedSince()
 	s.Version = live
 	s.Started = now
 	s.Ended = false
@@ -31,14 +33,14 @@ func (s *State) Claim(live takeover.Version, now time.Time) {
 func (s *State) BeginRun(marks []Mark) {
 	s.forgetUnsavedLoss()
 	s.enter(Authoring)
-	s.Reason = history.Routine
+	s.Reason = packstore.Routine
 	s.Edit = Edit{}
 	s.Corrupt = nil
 	s.Sums = tree.Sums{}
 	s.Folders = marks
 }
 
-// FollowProgram takes the folders on which the program runs, without a judgement.
+// FollowProgram records the marks of the folders on which the program runs, without judging them.
 func (s *State) FollowProgram(marks []Mark) (changed bool) {
 	changed = !slices.Equal(marks, s.Folders)
 	s.Folders = marks
@@ -59,30 +61,33 @@ func (s *State) NoteCopied(c Copied) {
 	s.Copied = c
 }
 
-// EndRun is the orderly end of a run whose last version no other device has. seen is when the folders were last seen
-// as in the stored hashes, or zero.
+// EndRun records the orderly end of a run whose last version no other device has. seen is when the folders last
+// equalled the stored hashes, or zero.
 func (s *State) EndRun(seen time.Time) {
 	s.Ended = true
 	s.Stopped = s.unrecordedSince()
 	if !seen.IsZero() {
+		// The date of a file can lie one tick of the kernel's clock before its write.
 		s.Stopped = seen.Add(-tree.ClockTick)
 	}
 }
 
-// Seal is the end of a run whose last version a standby has too.
+// Seal records the end of a run whose last version a standby has too.
 func (s *State) Seal(c journal.Commit, now time.Time) {
 	s.Commit = c
 	s.Stopped = now
 	s.enter(HandedOver)
 }
 
-// RejectRun is the end of a run that has started without one of its folders.
+// RejectRun records the end of a run that has started without one of its folders. The files that the program has made
+// since are not the service's data.
 func (s *State) RejectRun(folder string, marks []Mark, now time.Time) {
 	s.Swap = Swap{Folder: AsInJSON(folder), After: s.LastNumber}
 	if slices.ContainsFunc(marks, func(m Mark) bool { return m.Path == s.Swap.Folder && !m.Filled }) {
 		s.Swap.Vacant = now
 	}
 	s.Edit = Edit{Closed: true}
-	s.Vacated = false // the files of that program are no restore
-	s.leave(history.Edited, Foreign)
+	// The folders must not become the program's own again, because their files come from that run and are no restore.
+	s.Vacated = false
+	s.invalidate(packstore.Edited, Foreign)
 }

@@ -10,7 +10,7 @@ func (s *State) NoteSaved(number uint64) {
 	}
 }
 
-// DoubtSaved has unique content saved again, because the saved state of an earlier attempt may have ended since.
+// DoubtSaved makes unique content be saved again, because the saved state of an earlier attempt may have ended since.
 func (s *State) DoubtSaved() {
 	s.Saved = s.Saved && !s.Phase.Unique()
 }
@@ -20,12 +20,12 @@ func (s *State) NoteShortened(now time.Time) {
 	s.ShortenedAt = now
 }
 
-// NoteRuntime records the clock by which the saved states age.
+// NoteRuntime records the reading of the clock by which the saved states age.
 func (s *State) NoteRuntime(runtime time.Duration) {
 	s.Runtime = runtime
 }
 
-// ChooseTag fixes the end of the IDs of the saved states.
+// ChooseTag sets the suffix of the IDs of the saved states.
 func (s *State) ChooseTag(tag uint64) {
 	s.Tag = &tag
 }

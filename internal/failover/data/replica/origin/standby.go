@@ -2,7 +2,7 @@ package origin
 
 import (
 	"github.com/edgeraft/edgeraft/internal/failover/data/journal"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
@@ -11,41 +11,48 @@ func (s *State) NoteScan(sums tree.Sums) {
 	s.Sums = sums
 }
 
-// ReasonToYield names content that the data of the next stream never had. own and next are the IDs of the two.
-func (s State) ReasonToYield(own, next string) history.Reason {
+// ReasonToYield returns the reason for saving content that is about to be replaced by data which never had it. own is
+// the ID of the content, and next is the ID of that data.
+func (s State) ReasonToYield(own, next string) packstore.Reason {
 	switch {
-	case !s.Whole && s.Reason != history.Routine && (own == "" || tree.Lineage(own) == tree.Lineage(next)):
+	case !s.Whole && s.Reason != packstore.Routine && (own == "" || tree.Lineage(own) == tree.Lineage(next)):
+		// The content has been edited or damaged, and keeps that reason.
 		return s.Reason
 	case own == next:
-		return history.Failover
+		return packstore.Failover
 	case own == "" && s.Contests == "":
-		return history.Initial
+		// The folders were never replicated, and have no more data than the service.
+		return packstore.Initial
 	case s.Whole && tree.Lineage(own) == tree.Lineage(next):
-		return history.Replaced
+		// A person has chosen other data for the same service.
+		return packstore.Replaced
 	case !s.Whole || s.Phase.Author():
-		return history.OwnData
+		// The content was never a standby's copy of this service's data.
+		return packstore.OwnData
 	}
-	return history.Replaced
+	return packstore.Replaced
 }
 
-// Diverge makes the present version one that is saved before the next one is confirmed.
-func (s *State) Diverge(reason history.Reason) {
+// Diverge marks the present version to be saved before the next version is confirmed.
+func (s *State) Diverge(reason packstore.Reason) {
 	switch s.Phase {
 	case Following:
 		s.enter(Diverged)
 	case HandedOver:
+		// HandedOver would claim that another device has the content. Authoring says that it was made here, and may be
+		// the only copy.
 		s.enter(Authoring)
 		s.Ended = true
 	}
-	s.saveAs(reason)
+	s.setReason(reason)
 }
 
-// BeginFilling gives up the content, which has been kept, for a first copy of the data with this ID.
+// BeginFilling gives the content up for a first copy of the data with this ID. The caller has saved that content.
 func (s *State) BeginFilling(id string) {
 	s.Commit = journal.Commit{}
 	s.ID = id
 	s.enter(Filling)
-	s.Reason = history.Routine
+	s.Reason = packstore.Routine
 }
 
 // EndFilling records that the first copy is durable.
@@ -54,23 +61,26 @@ func (s *State) EndFilling(c journal.Commit) {
 	s.enter(Following)
 }
 
-// ExpectDeletion records that the next version removes or empties a file.
+// ExpectDeletion records that the next version removes or empties a file, so that the present content gets a restore
+// point.
 func (s *State) ExpectDeletion() {
-	s.Reason = history.Deletion
+	s.Reason = packstore.Deletion
 }
 
-// BeginReplay records that the folders may from now on have any part of the journal up to end.
+// BeginReplay records that the folders may from now on have any part of the journal up to end. It is stored before the
+// replay, so that those changes do not pass for edits after a power cut.
 func (s *State) BeginReplay(end int64, hasMoves bool) {
 	s.Replaying = end
 	s.Moves = hasMoves
 }
 
-// EndMoves records that the replay must not repeat its Move operations.
+// EndMoves records that the replay has carried out its Move operations, which unlike the others must not be repeated.
 func (s *State) EndMoves() {
 	s.Moves = false
 }
 
-// EndReplay gives the folders the last version of the journal. intact is false if edited or damaged files are among them.
+// EndReplay gives the folders the last version of the journal. intact is false if edited or damaged files are still
+// among them.
 func (s *State) EndReplay(last journal.Commit, intact bool) {
 	s.Commit = last
 	s.forgetUnsavedLoss()
@@ -80,21 +90,22 @@ func (s *State) EndReplay(last journal.Commit, intact bool) {
 		return
 	}
 	s.enter(Following)
-	s.Reason = history.Routine
+	s.Reason = packstore.Routine
 }
 
-// DropJournal ends all versions in the journal, which no longer fit the new salt.
+// DropJournal gives up all versions in the journal. Their checksums no longer fit the new salt.
 func (s *State) DropJournal(salt uint64) {
 	s.Salt = salt
 	s.Replaying = 0
 	s.Moves = false
-	s.Edited = nil
+	s.EditedInJournal = nil
 	if s.Phase == Tainted {
 		s.enter(Foreign)
 	}
 }
 
-// Disqualify keeps the program from folders that are unchanged, but lack a version that the device has confirmed.
+// Disqualify keeps the program from starting on folders that are unchanged, but lack a version that the device has
+// confirmed.
 func (s *State) Disqualify() {
 	s.enter(Foreign)
 }

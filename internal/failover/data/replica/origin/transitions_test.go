@@ -2,7 +2,9 @@ package origin
 
 import (
 	"fmt"
+	"os"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -10,7 +12,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/journal"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/takeover"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/storage"
@@ -21,13 +23,15 @@ var (
 	version = journal.Commit{Copy: takeover.Copy{ID: "next", Whole: true}, Sums: tree.Sums{Outline: 8, Content: 9}}
 )
 
-// transition is a call in one phase. fields names all others that it changes, apart from Whole.
+// transition is a call of a method of State in one phase, with the phase and the reason that must follow.
 type transition struct {
+	name   string
 	from   Phase
 	call   string
 	args   []any
 	to     Phase
-	reason history.Reason
+	reason packstore.Reason
+	// fields names all other fields that the call changes, apart from Whole.
 	fields string
 }
 
@@ -35,85 +39,353 @@ func with(args ...any) []any { return args }
 
 var transitions = []transition{
 	// A standby.
-	{Foreign, "NoteScan", with(version.Sums), Foreign, "", "Sums"},
-	{Foreign, "BeginFilling", with("next"), Filling, "", "ID Version Sums"},
-	{Filling, "EndFilling", with(version), Following, "", "ID Version Sums Corrupt"},
-	{Following, "ExpectDeletion", nil, Following, history.Deletion, ""},
-	{Following, "Diverge", with(history.Failover), Diverged, history.Failover, ""},
-	{HandedOver, "Diverge", with(history.Failover), Authoring, history.Failover, "Ended"},
-	{Following, "BeginReplay", with(int64(9), true), Following, "", "Replaying"},
-	{Following, "EndMoves", nil, Following, "", "Moves"},
-	{HandedOver, "EndReplay", with(version, true), Following, "", "ID Version Sums Corrupt"},
-	{Tainted, "EndReplay", with(version, false), Foreign, "", "ID Version Sums Edit"},
-	{Following, "DropJournal", with(uint64(1)), Following, "", "Salt Moves"},
-	{Tainted, "DropJournal", with(uint64(1)), Foreign, "", "Salt Moves"},
-	{Following, "Disqualify", nil, Foreign, "", ""},
-	{Following, "LearnStarts", with([]Start{{Token: 2}}), Following, "", "Starts"},
-	{Diverged, "NoteLoss", with(Loss{Found: noon}), Diverged, "", "Loss"},
+	{
+		name: "a scan of foreign folders",
+		from: Foreign, call: "NoteScan", args: with(version.Sums),
+		to: Foreign, fields: "Sums",
+	},
+	{
+		name: "a first copy begins",
+		from: Foreign, call: "BeginFilling", args: with("next"),
+		to: Filling, fields: "ID Version Sums",
+	},
+	{
+		name: "a first copy is durable",
+		from: Filling, call: "EndFilling", args: with(version),
+		to: Following, fields: "ID Version Sums Corrupt",
+	},
+	{
+		name: "the next version removes a file",
+		from: Following, call: "ExpectDeletion",
+		to: Following, reason: packstore.Deletion,
+	},
+	{
+		name: "the holder never had a standby's version",
+		from: Following, call: "Diverge", args: with(packstore.Failover),
+		to: Diverged, reason: packstore.Failover,
+	},
+	{
+		name: "the holder never had a version that was handed over",
+		from: HandedOver, call: "Diverge", args: with(packstore.Failover),
+		to: Authoring, reason: packstore.Failover, fields: "Ended",
+	},
+	{
+		name: "a replay begins",
+		from: Following, call: "BeginReplay", args: with(int64(9), true),
+		to: Following, fields: "Replaying",
+	},
+	{
+		name: "the moves of a replay are done",
+		from: Following, call: "EndMoves",
+		to: Following, fields: "Moves",
+	},
+	{
+		name: "a former holder replays the journal",
+		from: HandedOver, call: "EndReplay", args: with(version, true),
+		to: Following, fields: "ID Version Sums Corrupt",
+	},
+	{
+		name: "a replay leaves edited files",
+		from: Tainted, call: "EndReplay", args: with(version, false),
+		to: Foreign, fields: "ID Version Sums Edit",
+	},
+	{
+		name: "a standby drops its journal",
+		from: Following, call: "DropJournal", args: with(uint64(1)),
+		to: Following, fields: "Salt Moves",
+	},
+	{
+		name: "tainted folders lose their journal",
+		from: Tainted, call: "DropJournal", args: with(uint64(1)),
+		to: Foreign, fields: "Salt Moves",
+	},
+	{
+		name: "a confirmed version is lost",
+		from: Following, call: "Disqualify",
+		to: Foreign,
+	},
+	{
+		name: "the holder tells of a takeover",
+		from: Following, call: "LearnStarts", args: with([]Start{{Token: 2}}),
+		to: Following, fields: "Starts",
+	},
+	{
+		name: "a takeover has left changes behind",
+		from: Diverged, call: "NoteLoss", args: with(Loss{Found: noon}),
+		to: Diverged, fields: "Loss",
+	},
 
 	// A run of the program.
-	{Following, "AddStart", with(Start{Token: 2}), Following, "", "Starts"},
-	{Following, "Claim", with(takeover.Version{Token: 2}.Live(), noon), Following, "", "Version Started Stopped"},
-	{Following, "BeginRun", with([]Mark{usb}), Authoring, "", "Sums Edit Corrupt"},
-	{Authoring, "FollowProgram", with([]Mark{{}}), Authoring, "", "Folders"},
-	{Authoring, "NoteHashesStored", nil, Authoring, "", "Stopped"},
-	{Authoring, "NoteCopied", with(Copied{Until: noon}), Authoring, "", "Copied"},
-	{Authoring, "EndRun", with(noon), Authoring, "", "Ended Stopped"},
-	{Authoring, "Seal", with(version, noon), HandedOver, "", "ID Version Sums Stopped"},
-	{Authoring, "RejectRun", with(usb.Path, []Mark{usb}, noon), Foreign, history.Edited, "Sums Edit Swap"},
+	{
+		name: "this device takes over",
+		from: Following, call: "AddStart", args: with(Start{Token: 2}),
+		to: Following, fields: "Starts",
+	},
+	{
+		name: "a run claims the content",
+		from: Following, call: "Claim", args: with(takeover.Version{Token: 2}.Live(), noon),
+		to: Following, fields: "Version Started Stopped",
+	},
+	{
+		name: "the program starts",
+		from: Following, call: "BeginRun", args: with([]Mark{usb}),
+		to: Authoring, fields: "Sums Edit Corrupt",
+	},
+	{
+		name: "the program runs on other folders",
+		from: Authoring, call: "FollowProgram", args: with([]Mark{{}}),
+		to: Authoring, fields: "Folders",
+	},
+	{
+		name: "the run has stored its hashes",
+		from: Authoring, call: "NoteHashesStored",
+		to: Authoring, fields: "Stopped",
+	},
+	{
+		name: "a standby confirms a version",
+		from: Authoring, call: "NoteCopied", args: with(Copied{Until: noon}),
+		to: Authoring, fields: "Copied",
+	},
+	{
+		name: "a run ends without a standby",
+		from: Authoring, call: "EndRun", args: with(noon),
+		to: Authoring, fields: "Ended Stopped",
+	},
+	{
+		name: "a run ends, and a standby has its last version",
+		from: Authoring, call: "Seal", args: with(version, noon),
+		to: HandedOver, fields: "ID Version Sums Stopped",
+	},
+	{
+		name: "a run has started without a folder",
+		from: Authoring, call: "RejectRun", args: with(usb.Path, []Mark{usb}, noon),
+		to: Foreign, reason: packstore.Edited, fields: "Sums Edit Swap",
+	},
 
 	// A person changes the folders.
-	{Following, "AdoptFolders", with(Seen{}), Foreign, "", "Version Sums Folders"},
-	{Following, "NameEdit", with([]string{"0/db"}, "", true), Following, "", "Edit"},
-	{Foreign, "ForgetEdit", nil, Foreign, "", "Edit"},
-	{Following, "TakeEdit", with(Change{}, noon), Foreign, history.Edited, "Sums"},
-	{Following, "TakeEdit", with(Change{Behind: true, KeepsJournal: true, InJournal: [][]byte{{1}}}, noon), Tainted, history.Edited, "Sums Edited"},
-	{HandedOver, "TakeEdit", with(Change{}, noon), Authoring, history.Edited, "Version Sums Ended"},
-	{HandedOver, "TakeEdit", with(Change{Behind: true}, noon), Foreign, history.Edited, "Sums Ended"},
-	{Authoring, "TakeEdit", with(Change{}, noon), Authoring, "", "Version Sums"},
-	{Tainted, "UndoEdit", with(uint64(0), new(tree.Index)), Following, "", "Sums Edit Corrupt"},
-	{Tainted, "UndoEdit", with(uint64(1), new(tree.Index)), Tainted, history.Edited, ""},
-	{Filling, "AbortFilling", with(noon), Foreign, history.Edited, "Time Sums"},
-	{Foreign, "NoteRefill", with(noon), Foreign, "", "Edit Swap"},
+	{
+		name: "a standby's only folder is dropped",
+		from: Following, call: "AdoptFolders", args: with(Seen{}),
+		to: Foreign, fields: "Version Sums Folders",
+	},
+	{
+		name: "the edited file is named",
+		from: Following, call: "NameEdit", args: with([]string{"0/db"}, "", true),
+		to: Following, fields: "Edit",
+	},
+	{
+		name: "no hashes tell what was edited",
+		from: Foreign, call: "ForgetEdit",
+		to: Foreign, fields: "Edit",
+	},
+	{
+		name: "a standby's files are edited",
+		from: Following, call: "TakeEdit", args: with(Change{}, noon),
+		to: Foreign, reason: packstore.Edited, fields: "Sums",
+	},
+	{
+		name: "files are edited below a confirmed journal",
+		from: Following, call: "TakeEdit", args: with(Change{Behind: true, KeepsJournal: true, InJournal: [][]byte{{1}}}, noon),
+		to: Tainted, reason: packstore.Edited, fields: "Sums EditedInJournal",
+	},
+	{
+		name: "the last holder's files are edited",
+		from: HandedOver, call: "TakeEdit", args: with(Change{}, noon),
+		to: Authoring, reason: packstore.Edited, fields: "Version Sums Ended",
+	},
+	{
+		name: "the last holder's files are edited after a newer version has arrived",
+		from: HandedOver, call: "TakeEdit", args: with(Change{Behind: true}, noon),
+		to: Foreign, reason: packstore.Edited, fields: "Sums Ended",
+	},
+	{
+		name: "files change while they are the program's",
+		from: Authoring, call: "TakeEdit", args: with(Change{}, noon),
+		to: Authoring, fields: "Version Sums",
+	},
+	{
+		name: "the edited files are put back",
+		from: Tainted, call: "UndoEdit", args: with(uint64(0), new(tree.Index)),
+		to: Following, fields: "Sums Edit Corrupt",
+	},
+	{
+		name: "the edited files still differ",
+		from: Tainted, call: "UndoEdit", args: with(uint64(1), new(tree.Index)),
+		to: Tainted, reason: packstore.Edited,
+	},
+	{
+		name: "files change during a first copy",
+		from: Filling, call: "AbortFilling", args: with(noon),
+		to: Foreign, reason: packstore.Edited, fields: "Time Sums",
+	},
+	{
+		name: "an emptied folder is filled again",
+		from: Foreign, call: "NoteRefill", args: with(noon),
+		to: Foreign, fields: "Edit Swap",
+	},
 
 	// A person chooses data.
-	{Following, "Intend", with(Intent{ID: "next"}), Following, "", "Intents"},
-	{Following, "BeginRestore", with(false), Diverged, history.Replaced, ""},
-	{Following, "BeginRestore", with(true), Foreign, history.Replaced, ""},
-	{Following, "Recall", with(uint64(0), []saved.Point{}), Following, "", "Recalled"},
-	{Foreign, "Choose", with("next"), Foreign, "", "ID Version Ended"},
-	{Foreign, "Contest", with("next"), Foreign, "", "Contests"},
-	{Foreign, "Yield", with("next"), Foreign, "", "YieldsTo"},
+	{
+		name: "a person chooses this device's data",
+		from: Following, call: "Intend", args: with(Intent{ID: "next"}),
+		to: Following, fields: "Intents",
+	},
+	{
+		name: "a restore begins",
+		from: Following, call: "BeginRestore", args: with(false),
+		to: Diverged, reason: packstore.Replaced,
+	},
+	{
+		name: "a restore drops the journal",
+		from: Following, call: "BeginRestore", args: with(true),
+		to: Foreign, reason: packstore.Replaced,
+	},
+	{
+		name: "a state with an edit is restored",
+		from: Following, call: "Recall", args: with(uint64(0), []saved.Point{}),
+		to: Following, fields: "Recalled",
+	},
+	{
+		name: "foreign files become the service's data",
+		from: Foreign, call: "Choose", args: with("next"),
+		to: Foreign, fields: "ID Version Ended",
+	},
+	{
+		name: "the folders have more than the service",
+		from: Foreign, call: "Contest", args: with("next"),
+		to: Foreign, fields: "Contests",
+	},
+	{
+		name: "a person lets the smaller data win",
+		from: Foreign, call: "Yield", args: with("next"),
+		to: Foreign, fields: "YieldsTo",
+	},
 
 	// The card and the file systems.
-	{Following, "NoteDamage", with("/db", noon), Following, "", "DamagedFile DamagedAt"},
-	{Following, "NoteSuspect", with("/db"), Following, "", "Suspect"},
-	{Following, "Spoil", with(false), Foreign, history.Damaged, "Sums"},
-	{Following, "Spoil", with(true), Tainted, history.Damaged, "Sums"},
-	{Foreign, "LoseProof", nil, Foreign, history.Damaged, ""},
-	{Foreign, "ListCorrupt", with([]string{"0/other"}), Foreign, "", "Corrupt"},
-	{Foreign, "ListAllCorrupt", nil, Foreign, "", "Corrupt"},
-	{Foreign, "UnlistCorrupt", with(func([]byte) bool { return true }), Foreign, "", "Corrupt"},
-	{Following, "NoteBoot", with("boot", []storage.Verdict{{Lifetime: storage.InMemory}}), Following, "", "Boot InMemory"},
-	{Following, "Renumber", with(usb.Path, uint64(99)), Following, "", "Folders"},
-	{Following, "Revert", nil, Foreign, "", "Sums"},
+	{
+		name: "the card has damaged a file",
+		from: Following, call: "NoteDamage", args: with("/db", noon),
+		to: Following, fields: "DamagedFile DamagedAt",
+	},
+	{
+		name: "the holder suspects a file",
+		from: Following, call: "NoteSuspect", args: with("/db"),
+		to: Following, fields: "Suspect",
+	},
+	{
+		name: "damage without a journal",
+		from: Following, call: "MarkDamaged", args: with(false),
+		to: Foreign, reason: packstore.Damaged, fields: "Sums",
+	},
+	{
+		name: "damage while the journal has versions",
+		from: Following, call: "MarkDamaged", args: with(true),
+		to: Tainted, reason: packstore.Damaged, fields: "Sums",
+	},
+	{
+		name: "the stored hashes are damaged",
+		from: Foreign, call: "LoseProof",
+		to: Foreign, reason: packstore.Damaged,
+	},
+	{
+		name: "one file is known to be damaged",
+		from: Foreign, call: "ListCorrupt", args: with([]string{"0/other"}),
+		to: Foreign, fields: "Corrupt",
+	},
+	{
+		name: "any file may be damaged",
+		from: Foreign, call: "ListAllCorrupt",
+		to: Foreign, fields: "Corrupt",
+	},
+	{
+		name: "a person has written to the damaged files",
+		from: Foreign, call: "UnlistCorrupt", args: with(func([]byte) bool { return true }),
+		to: Foreign, fields: "Corrupt",
+	},
+	{
+		name: "the state lies in memory",
+		from: Following, call: "NoteBoot", args: with("boot", []storage.Verdict{{Lifetime: storage.InMemory}}),
+		to: Following, fields: "Boot InMemory",
+	},
+	{
+		name: "a folder has got a new inode",
+		from: Following, call: "Renumber", args: with(usb.Path, uint64(99)),
+		to: Following, fields: "Folders",
+	},
+	{
+		name: "a boot has put back earlier content",
+		from: Following, call: "Revert",
+		to: Foreign, fields: "Sums",
+	},
 
 	// Saved states.
-	{Diverged, "NoteSaved", with(uint64(1)), Diverged, "", "Saved"},
-	{Diverged, "DoubtSaved", nil, Diverged, "", "Saved"},
-	{Following, "DoubtSaved", nil, Following, "", ""},
-	{Following, "NoteShortened", with(noon), Following, "", "ShortenedAt"},
-	{Following, "NoteRuntime", with(time.Hour), Following, "", "Runtime"},
-	{Following, "ChooseTag", with(uint64(1)), Following, "", "Tag"},
-	{Following, "NextNumber", nil, Following, "", "LastNumber"},
+	{
+		name: "the content has got its saved state",
+		from: Diverged, call: "NoteSaved", args: with(uint64(1)),
+		to: Diverged, fields: "Saved",
+	},
+	{
+		name: "unique content is saved again",
+		from: Diverged, call: "DoubtSaved",
+		to: Diverged, fields: "Saved",
+	},
+	{
+		name: "content that others have is not saved again",
+		from: Following, call: "DoubtSaved",
+		to: Following,
+	},
+	{
+		name: "points have ended for lack of room",
+		from: Following, call: "NoteShortened", args: with(noon),
+		to: Following, fields: "ShortenedAt",
+	},
+	{
+		name: "the runtime is recorded",
+		from: Following, call: "NoteRuntime", args: with(time.Hour),
+		to: Following, fields: "Runtime",
+	},
+	{
+		name: "the suffix of the IDs is chosen",
+		from: Following, call: "ChooseTag", args: with(uint64(1)),
+		to: Following, fields: "Tag",
+	},
+	{
+		name: "a saved state gets its number",
+		from: Following, call: "NextNumber",
+		to: Following, fields: "LastNumber",
+	},
 
 	// Earlier releases.
-	{HandedOver, "Unseal", nil, Authoring, "", "Version Sums Ended"},
-	{Authoring, "KeepMissed", with("/db"), Authoring, history.OwnData, "Missed"},
-	{HandedOver, "ShieldMissed", with("/db", []string{"0/db"}), Tainted, history.OwnData, "Sums Ended Edited Missed"},
-	{Following, "NextGeneration", nil, Following, "", "LastNumber Generation"},
-	{Following, "AnchorChain", with("id", int64(1), false, noon), Following, "", "Anchor"},
-	{Following, "CloseChain", with(func(uint64) bool { return true }), Following, "", "Generation"},
+	{
+		name: "the last version may lack a write",
+		from: HandedOver, call: "Unseal",
+		to: Authoring, fields: "Version Sums Ended",
+	},
+	{
+		name: "a missed write is kept",
+		from: Authoring, call: "KeepMissed", args: with("/db"),
+		to: Authoring, reason: packstore.OwnData, fields: "Missed",
+	},
+	{
+		name: "a missed write is kept from the journal",
+		from: HandedOver, call: "ShieldMissed", args: with("/db", []string{"0/db"}),
+		to: Tainted, reason: packstore.OwnData, fields: "Sums Ended EditedInJournal Missed",
+	},
+	{
+		name: "a replay of format 2 gets its number",
+		from: Following, call: "NextGeneration",
+		to: Following, fields: "LastNumber Generation",
+	},
+	{
+		name: "the old points get their anchor",
+		from: Following, call: "AnchorChain", args: with("id", int64(1), false, noon),
+		to: Following, fields: "Anchor",
+	},
+	{
+		name: "no further old point follows",
+		from: Following, call: "CloseChain", args: with(func(uint64) bool { return true }),
+		to: Following, fields: "Generation",
+	},
 }
 
 // before returns a state in which the transition has something to change.
@@ -125,7 +397,7 @@ func (tr transition) before() State {
 	s.Recalled = []uint64{3}
 	s.Saved = tr.call == "DoubtSaved"
 	if tr.call == "UndoEdit" {
-		s.Reason = history.Edited
+		s.Reason = packstore.Edited
 	}
 	return s
 }
@@ -158,7 +430,25 @@ func TestTransitions(t *testing.T) {
 		s := tr.apply(tr.before())
 		got := fmt.Sprintf(form, s.Phase, s.Whole, s.Reason, changedFields(tr.before(), s))
 		if want := fmt.Sprintf(form, tr.to, tr.to.Whole(), tr.reason, tr.fields); got != want {
-			t.Errorf("%s of %s leads to %s, want %s", tr.call, tr.from, got, want)
+			t.Errorf("%s: %s leads to %s, want %s", tr.name, tr.call, got, want)
+		}
+	}
+}
+
+func TestPackageCommentHasEachChangeOfPhase(t *testing.T) {
+	doc, err := os.ReadFile("doc.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, tr := range transitions {
+		from := "any|" + string(tr.from)
+		if tr.from.Author() {
+			from += "|an author"
+		}
+		// The table has the names of the constants, which differ from their values in case and by a hyphen.
+		row := strings.ReplaceAll(fmt.Sprintf(`(?i)\t(%s) +%s +%s `, from, tr.to, tr.call), "-", "")
+		if tr.from != tr.to && !regexp.MustCompile(row).Match(doc) {
+			t.Errorf("%s: doc.go lacks the change from %s to %s by %s", tr.name, tr.from, tr.to, tr.call)
 		}
 	}
 }
@@ -184,9 +474,9 @@ func TestContentOfAPersonStaysKept(t *testing.T) {
 	}
 	for _, tr := range transitions {
 		s := tr.before()
-		s.Reason = history.Edited
+		s.Reason = packstore.Edited
 		if !tr.apply(s).MustKeep() && ends[tr.call] == "" {
-			t.Errorf("%s of %s gives up an edit", tr.call, tr.from)
+			t.Errorf("%s: %s gives up an edit", tr.name, tr.call)
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/origin"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/takeover"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
@@ -166,7 +166,7 @@ func (s *Store) findDamage(ctx context.Context, baseline *tree.Index) string {
 func (s *Store) MarkCorrupt(p string) error {
 	s.noteDamage(s.folders.Abs(p))
 	s.letGo()
-	s.state.Spoil(s.Behind())
+	s.state.MarkDamaged(s.Behind())
 	return s.settle()
 }
 
@@ -206,7 +206,7 @@ func (s *Store) BecomePrimary(ctx context.Context, live takeover.Version) error 
 
 func (s *Store) becomeAuthor(ctx context.Context) error {
 	s.DropScan()
-	s.saveBeforeChange(ctx, history.Takeover)
+	s.saveBeforeChange(ctx, packstore.Takeover)
 	marks, err := marksOf(s.folders)
 	if err != nil {
 		return err

@@ -115,11 +115,11 @@ func (a *author) expectNoBlame() {
 
 // kept returns the first block of a file in the newest kept state, or nil.
 func (a *author) kept(name string) []byte {
-	for _, point := range slices.Backward(a.keeper.Points()) {
+	for _, point := range slices.Backward(a.states.Points()) {
 		if !point.Kept {
 			continue
 		}
-		past, err := a.keeper.OpenSnapshot(a.Context(), point.Number)
+		past, err := a.states.OpenSnapshot(a.Context(), point.Number)
 		check(a.T, err)
 		defer past.Close()
 		if past.Index.Get("0/"+name+"/file") == nil {

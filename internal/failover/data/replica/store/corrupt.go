@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/origin"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
@@ -17,7 +17,7 @@ import (
 func (s *Store) noteCorrupt(id string, found *tree.Index) error {
 	// Hashes that were durable, or that lie on a bad card, were not torn by a power cut.
 	badCard := s.state.Sums.Content > tree.Unknown || s.state.DamagedFile != ""
-	if s.state.Reason == history.Edited && badCard && s.hashesCutShort() {
+	if s.state.Reason == packstore.Edited && badCard && s.hashesCutShort() {
 		s.state.ListAllCorrupt()
 		s.noteDamage(s.shown(hashesName))
 		return s.saveState()

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/origin"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
@@ -67,10 +67,10 @@ func (a *author) repair(names ...string) {
 }
 
 // reasonsOf returns the reasons of the saved states in which a file is filled with b.
-func (a *author) reasonsOf(name string, b byte) map[history.Reason]bool {
-	reasons := map[history.Reason]bool{}
-	for _, point := range a.keeper.Points() {
-		past, err := a.keeper.OpenSnapshot(a.Context(), point.Number)
+func (a *author) reasonsOf(name string, b byte) map[packstore.Reason]bool {
+	reasons := map[packstore.Reason]bool{}
+	for _, point := range a.states.Points() {
+		past, err := a.states.OpenSnapshot(a.Context(), point.Number)
 		check(a.T, err)
 		var block tree.Block
 		p := "0/" + name + "/file"
@@ -110,7 +110,7 @@ func TestInterruptedFirstCopyIsNoEdit(t *testing.T) {
 			interrupt(a)
 			a.reopen()
 			a.beginFirstCopy()
-			if points := a.keeper.Points(); len(points) != 1 || points[0].Reason != history.Damaged {
+			if points := a.states.Points(); len(points) != 1 || points[0].Reason != packstore.Damaged {
 				t.Errorf("the saved states are %+v", points)
 			}
 		})
@@ -169,11 +169,11 @@ func TestDamageIsNoPartOfAnEdit(t *testing.T) {
 			a.handOver()
 			story(a)
 			reasons := a.reasonsOf("db", 'n')
-			if delete(reasons, history.Damaged); len(reasons) > 0 {
+			if delete(reasons, packstore.Damaged); len(reasons) > 0 {
 				t.Errorf("the damage is saved as %v", reasons)
 			}
-			if !bytes.Equal(a.kept("one"), blockOf('e')) || !a.reasonsOf("one", 'e')[history.Edited] {
-				t.Errorf("the edit is not kept: %+v", a.keeper.Points())
+			if !bytes.Equal(a.kept("one"), blockOf('e')) || !a.reasonsOf("one", 'e')[packstore.Edited] {
+				t.Errorf("the edit is not kept: %+v", a.states.Points())
 			}
 			if file := a.Notes().DamagedFile; file != a.folder+"/db/file" {
 				t.Errorf("the card is blamed for %q", file)
@@ -194,7 +194,7 @@ func TestEditWithItsOldDateIsKept(t *testing.T) {
 	a.repair("db", "one", "two")
 	a.expectNoBlame()
 	if !bytes.Equal(a.kept("db"), blockOf('n')) {
-		t.Errorf("the edit is not kept: %+v", a.keeper.Points())
+		t.Errorf("the edit is not kept: %+v", a.states.Points())
 	}
 }
 
@@ -207,7 +207,7 @@ func TestEditOfADamagedFileIsKept(t *testing.T) {
 	a.edit("db")
 	a.repair("db", "one")
 	if !bytes.Equal(a.kept("db"), blockOf('e')) {
-		t.Errorf("the edit is not kept: %+v", a.keeper.Points())
+		t.Errorf("the edit is not kept: %+v", a.states.Points())
 	}
 }
 
@@ -222,7 +222,7 @@ func TestEditWithDamagedHashesIsKeptAsDamaged(t *testing.T) {
 	check(t, os.WriteFile(a.path(hashesName), blockOf('x'), 0o600))
 	a.reopen()
 	a.repair("db", "one", "two")
-	if reasons := a.reasonsOf("db", 'n'); len(reasons) != 1 || !reasons[history.Damaged] || !bytes.Equal(a.kept("one"), blockOf('e')) {
-		t.Errorf("the saved states are %+v", a.keeper.Points())
+	if reasons := a.reasonsOf("db", 'n'); len(reasons) != 1 || !reasons[packstore.Damaged] || !bytes.Equal(a.kept("one"), blockOf('e')) {
+		t.Errorf("the saved states are %+v", a.states.Points())
 	}
 }

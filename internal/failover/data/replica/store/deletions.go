@@ -63,7 +63,7 @@ func (s *Store) saveBeforeDeletion(ctx context.Context, ops []tree.Op) error {
 			return errChangedOutside
 		}
 		s.state.ExpectDeletion()
-		s.urgent = s.keeper.UsesTrash() // the move of a large file's end must not be left to a takeover
+		s.urgent = s.states.UsesTrash() // the move of a large file's end must not be left to a takeover
 		return s.saveState()
 	}
 	return nil

@@ -10,7 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/journal"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/origin"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
@@ -136,12 +136,12 @@ func (s *Store) keepEdit(ctx context.Context, affected effects) (named bool, err
 	if !replaced { // the holder has got the same edit
 		return true, nil
 	}
-	return true, s.keepPart(ctx, files, history.Edited)
+	return true, s.keepPart(ctx, files, packstore.Edited)
 }
 
 // takeEdit records that the folders have changed from outside, and now have this outline.
 func (s *Store) takeEdit(ctx context.Context, outline uint64) error {
-	if s.hashes.Index != nil && (s.hashesFit() || s.state.Reason == history.Edited) {
+	if s.hashes.Index != nil && (s.hashesFit() || s.state.Reason == packstore.Edited) {
 		paths, err := s.differingPaths(ctx)
 		if err != nil && (!s.state.Phase.Author() || ctx.Err() != nil) {
 			return err
@@ -249,7 +249,7 @@ func (s *Store) MergeEdits(ctx context.Context) error {
 // skippedByReplay returns a test for the edited files.
 func (s *Store) skippedByReplay() func(p string) bool {
 	edited := map[string]bool{}
-	for _, p := range s.state.Edited {
+	for _, p := range s.state.EditedInJournal {
 		edited[string(p)] = true
 	}
 	return func(p string) bool { return len(edited) > 0 && (edited[p] || tree.Below(p, edited)) }

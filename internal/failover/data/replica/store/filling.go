@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
@@ -24,7 +24,7 @@ const (
 // outgrowsJournal reports whether the data that a person has chosen adds more to this copy than fits twice, as after the
 // restore of a large removal. No program can start on the copy any more, so it need not stay whole.
 func (s *Store) outgrowsJournal(growth int64) bool {
-	if s.state.Reason != history.Replaced || growth <= tree.MaxBatch {
+	if s.state.Reason != packstore.Replaced || growth <= tree.MaxBatch {
 		return false
 	}
 	return 2*growth+tree.MaxBatch > s.room()
@@ -61,13 +61,13 @@ func (s *Store) saveBeforeFilling(ctx context.Context, growth int64) error {
 			present[p] = e
 		}
 	}
-	if !s.state.Whole || s.state.Reason != history.Replaced {
+	if !s.state.Whole || s.state.Reason != packstore.Replaced {
 		return s.keep(ctx, present)
 	}
 	if s.state.MustKeep() && s.index.Used() <= (s.room()-growth)/2 {
 		return s.keep(ctx, present)
 	}
-	return s.savePoint(ctx, s.newState(history.Replaced), saved.Effort{}) // the new data needs the room of a second copy
+	return s.savePoint(ctx, s.newState(packstore.Replaced), saved.Effort{}) // the new data needs the room of a second copy
 }
 
 func (s *Store) markFilling(ahead time.Duration) error {
@@ -101,12 +101,12 @@ func (s *Store) fill(ops []tree.Op) error {
 
 // rescueBorrowed packs the blocks that a batch destroys.
 func (s *Store) rescueBorrowed(ops []tree.Op) error {
-	if len(s.keeper.BorrowedKeys()) == 0 {
+	if len(s.states.BorrowedKeys()) == 0 {
 		return nil
 	}
 	files := tree.BlockReader{Folders: s.folders}
 	defer files.Close()
-	rescue := s.keeper.BeginRescue(s.roomForPoint())
+	rescue := s.states.BeginRescue(s.roomForPoint())
 	var block tree.Block
 	for _, op := range ops {
 		old := s.index.Get(op.Path).OrEmpty()

@@ -11,7 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/failover/compat/undochain"
 	"github.com/edgeraft/edgeraft/internal/failover/data/journal"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/origin"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 )
@@ -36,7 +36,7 @@ func privateDir(t *testing.T, dir string) *Store {
 }
 
 func goldenState() origin.State {
-	s := origin.State{Format: 2, Reason: history.Deletion, Salt: 5, Started: noon}
+	s := origin.State{Format: 2, Reason: packstore.Deletion, Salt: 5, Started: noon}
 	s.LastNumber = 9
 	s.ID = "lineage.choice"
 	s.Phase = origin.HandedOver

@@ -255,7 +255,7 @@ func (s *Store) hashesCutShort() bool {
 // folders, so a patch that has met a damaged block shows in the sums.
 func (s *Store) replayedIndex(ctx context.Context) (*tree.Index, error) {
 	edit := tree.Editor{Index: s.hashes.Clone()}
-	if err := noteRecovered(&edit, s.keeper.Trash()); err != nil {
+	if err := noteRecovered(&edit, s.states.Trash()); err != nil {
 		return nil, err
 	}
 	err := s.journal.Replay(func(op tree.Op) error {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
@@ -18,7 +18,7 @@ func (s *Store) keep(ctx context.Context, lost map[string]*tree.Entry) error {
 		return nil
 	}
 	if mixed {
-		return s.keepPart(ctx, lost, history.Edited)
+		return s.keepPart(ctx, lost, packstore.Edited)
 	}
 	reason := s.state.ReasonForAll()
 	if rest := s.hashes.Size() - bytesOf(lost); rest <= max(wholeBytes, bytesOf(lost)) {
@@ -30,13 +30,13 @@ func (s *Store) keep(ctx context.Context, lost map[string]*tree.Entry) error {
 }
 
 // keepPart saves some files as a partial state.
-func (s *Store) keepPart(ctx context.Context, files map[string]*tree.Entry, reason history.Reason) error {
+func (s *Store) keepPart(ctx context.Context, files map[string]*tree.Entry, reason packstore.Reason) error {
 	index, err := s.hashed(ctx, files, s.hashes.id)
 	if err != nil {
 		return err
 	}
 	err = s.saveKept(ctx, index, reason, true)
-	if IsFull(err) && reason != history.Replaced { // which has a restore point to fall back on
+	if IsFull(err) && reason != packstore.Replaced { // which has a restore point to fall back on
 		if err = s.makeRoom(s.Dir, demand{bytes: index.Used() + s.growth.bytes + tree.MaxBatch}); err == nil {
 			err = s.saveKept(ctx, index, reason, true)
 		}
@@ -54,17 +54,17 @@ func bytesOf(entries map[string]*tree.Entry) (size int64) {
 	return size
 }
 
-func (s *Store) saveKept(ctx context.Context, index *tree.Index, reason history.Reason, partial bool) error {
+func (s *Store) saveKept(ctx context.Context, index *tree.Index, reason packstore.Reason, partial bool) error {
 	state := s.newState(reason)
 	state.Partial = partial
 	if !s.restoring { // a person has asked for that
 		state.Edit = s.state.EditName(s.folders.Abs)
 	}
 	room := s.room() - s.growth.bytes
-	if reason == history.Replaced && partial { // a restore point would borrow the rest of those files from the program
+	if reason == packstore.Replaced && partial { // a restore point would borrow the rest of those files from the program
 		room += s.Reserve / 2
 	}
-	number, err := s.keeper.SaveKept(ctx, state, index, room)
+	number, err := s.states.SaveKept(ctx, state, index, room)
 	if err == nil && !partial {
 		s.state.NoteSaved(number)
 	}

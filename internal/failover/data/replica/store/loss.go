@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/origin"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/sqlite"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
@@ -35,7 +35,7 @@ func (s *Store) TakeStarts(ctx context.Context, starts []origin.Start) error {
 	if !lost {
 		return s.saveState()
 	}
-	if err := s.markForSaving(ctx, history.Failover); err != nil {
+	if err := s.markForSaving(ctx, packstore.Failover); err != nil {
 		return err
 	}
 	s.state.NoteLoss(loss)

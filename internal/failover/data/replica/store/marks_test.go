@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
@@ -20,7 +20,7 @@ func TestEmptiedFolderIsNoEdit(t *testing.T) {
 	}
 	check(t, os.WriteFile(a.folder+"/mine", nil, 0o644))
 	check(t, a.Verify(t.Context()))
-	if a.state.Reason != history.Edited {
+	if a.state.Reason != packstore.Edited {
 		t.Errorf("a new file would be saved as %q", a.state.Reason)
 	}
 }

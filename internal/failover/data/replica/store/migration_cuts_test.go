@@ -31,7 +31,7 @@ func TestCleaningSurvivesPowerCuts(t *testing.T) {
 			sc.maintain(t, s)
 			oldest := slices.IndexFunc(sc.States, func(state sceneState) bool { return !state.Point.Kept })
 			for _, state := range sc.States[oldest+1:] {
-				check(t, s.keeper.Drop(t.Context(), state.Point.Number))
+				check(t, s.states.Drop(t.Context(), state.Point.Number))
 			}
 			sc.States = sc.States[:oldest+1]
 		})
@@ -50,7 +50,7 @@ func cutScene(t *testing.T, name string, prepare func(*scene)) {
 	first := disk.Len()
 	sc.visit(t, func(t *testing.T, s *Store) {
 		sc.maintain(t, s)
-		if s.keeper.Usage().Written == 0 {
+		if s.states.Usage().Written == 0 {
 			t.Fatal("no pack was written")
 		}
 	})

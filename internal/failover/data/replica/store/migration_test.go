@@ -128,19 +128,19 @@ func (sc *scene) visit(t *testing.T, use func(*testing.T, *Store)) {
 
 func (*scene) maintain(t *testing.T, s *Store) {
 	check(t, s.Maintain(t.Context()))
-	check(t, s.keeper.Expire(t.Context()))
+	check(t, s.states.Maintain(t.Context()))
 }
 
 // compare checks the version, the folder and all saved states. It accepts further states, but none that was dropped.
 func (sc *scene) compare(t *testing.T, s *Store) {
 	if s.state.Phase == origin.Authoring { // a holder stores its hashes, by which a renamed file is found
 		check(t, s.Scan(t.Context(), s.Copy().ID))
-		for _, p := range s.keeper.Points() { // and tries to heal what seems to lack one
-			if _, err := s.keeper.Wanted(t.Context(), p.Number, saved.Unasked); !IsFull(err) {
+		for _, p := range s.states.Points() { // and tries to heal what seems to lack one
+			if _, err := s.states.Wanted(t.Context(), p.Number, saved.Unasked); !IsFull(err) {
 				check(t, err)
 			}
 		}
-		check(t, s.keeper.Review(t.Context()))
+		check(t, s.states.Review(t.Context()))
 	}
 	if got := s.Copy(); got.ID != sc.Copy.ID || got.Version != sc.Copy.Version || got.Whole != sc.Copy.Whole || s.Notes().DamagedFile != "" {
 		t.Errorf("the copy is %+v with %+v, want %+v", got, s.Notes(), sc.Copy)
@@ -153,7 +153,7 @@ func (sc *scene) compare(t *testing.T, s *Store) {
 		}
 	}
 	listed := map[uint64]Point{}
-	for _, p := range s.keeper.Points() {
+	for _, p := range s.states.Points() {
 		listed[p.Number] = p
 	}
 	for _, want := range sc.States {
@@ -178,7 +178,7 @@ func pointSummary(p Point) string {
 
 func (want sceneState) compare(t *testing.T, s *Store) {
 	number := want.Point.Number
-	past, err := s.keeper.OpenSnapshot(t.Context(), number)
+	past, err := s.states.OpenSnapshot(t.Context(), number)
 	if err != nil {
 		t.Errorf("state %d: %v", number, err)
 		return

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved/retention"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved/trash"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
@@ -16,19 +16,19 @@ import (
 // the latest before a replay, the program or a person changes it.
 
 // newState describes the content of the folders.
-func (s *Store) newState(reason history.Reason) history.State {
-	return history.State{
-		Summary: history.Summary{Time: cmp.Or(s.state.Time, time.Now()), Reason: reason},
+func (s *Store) newState(reason packstore.Reason) packstore.State {
+	return packstore.State{
+		Summary: packstore.Summary{Time: cmp.Or(s.state.Time, time.Now()), Reason: reason},
 		Lineage: tree.Lineage(s.hashes.id), Folders: s.state.Dirs(),
 	}
 }
 
 // savePoint makes the folders a restore point. What it cannot pack within the limit is borrowed.
-func (s *Store) savePoint(ctx context.Context, state history.State, limit saved.Effort) error {
+func (s *Store) savePoint(ctx context.Context, state packstore.State, limit saved.Effort) error {
 	if s.roomForPoint() <= 0 {
 		return ErrFull
 	}
-	number, err := s.keeper.SavePoint(ctx, state, limit)
+	number, err := s.states.SavePoint(ctx, state, limit)
 	if err != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func (s *Store) savePoint(ctx context.Context, state history.State, limit saved.
 // roomForPoint includes half of the reserve, so that a nearly full disk can still go on. A restore and a
 // migration get all of it, because they may end no point.
 func (s *Store) roomForPoint() int64 {
-	if s.restoring || s.keeper.Migrating() {
+	if s.restoring || s.states.Migrating() {
 		return s.room() - s.growth.bytes + s.Reserve - takeoverBytes
 	}
 	return s.room() - s.growth.bytes + s.Reserve/2
@@ -53,16 +53,16 @@ func (s *Store) owesPoint() bool {
 
 // saveBeforeChange is called before the folders leave the Store's control. Nothing must prevent that, so a version
 // that cannot be saved gets no point.
-func (s *Store) saveBeforeChange(ctx context.Context, reason history.Reason) {
+func (s *Store) saveBeforeChange(ctx context.Context, reason packstore.Reason) {
 	if !s.hashesFit() || s.state.Replaying > 0 || !s.state.Phase.Whole() {
 		return
 	}
 	state := s.newState(cmp.Or(s.state.ReasonForAll(), reason))
-	damaged := s.keeper.CheckNewest()
-	if !s.keeper.Repeats(state) && !s.state.Phase.Author() && !s.state.Saved {
+	damaged := s.states.CheckNewest()
+	if !s.states.Repeats(state) && !s.state.Phase.Author() && !s.state.Saved {
 		_ = s.savePoint(ctx, state, saved.BeforeStart)
-	} else if len(s.keeper.BorrowedKeys()) > 0 || damaged {
-		_ = s.keeper.PackAhead(ctx, saved.BeforeStart)
+	} else if len(s.states.BorrowedKeys()) > 0 || damaged {
+		_ = s.states.PackAhead(ctx, saved.BeforeStart)
 	}
 }
 
@@ -76,7 +76,7 @@ func (s *Store) preserve(ctx context.Context, affected effects, recovered []tras
 	if s.state.MustKeep() {
 		var err error
 		named, err = s.keepEdit(ctx, affected)
-		if err != nil && (s.state.Reason != history.Replaced || !IsFull(err)) {
+		if err != nil && (s.state.Reason != packstore.Replaced || !IsFull(err)) {
 			return err
 		}
 	}
@@ -86,24 +86,24 @@ func (s *Store) preserve(ctx context.Context, affected effects, recovered []tras
 	}
 	s.chooseTrashed(affected)
 	// The size of the compressed blocks is not known in advance.
-	for need := (saved.Need{Dir: s.Dir, Bytes: takeoverBytes, Level: retention.Urgent, Spared: s.hashes.Index}); ; need.Bytes *= 2 {
+	for need := (saved.Need{Dir: s.Dir, Bytes: takeoverBytes, Level: retention.Urgent, Pinned: s.hashes.Index}); ; need.Bytes *= 2 {
 		err := s.saveOverwritten(ctx, state, affected)
 		if err == nil {
 			err = s.planTrash(affected, recovered)
 		}
-		if !IsFull(err) || s.restoring || s.keeper.Migrating() {
+		if !IsFull(err) || s.restoring || s.states.Migrating() {
 			return err
 		}
-		points := len(s.keeper.Points())
+		points := len(s.states.Points())
 		missing := need.Bytes
-		if mayHelp := s.roomForPoint()+s.keeper.Freeable(s.Dir) > 0; mayHelp || len(s.keeper.BorrowedKeys()) > 0 {
+		if mayHelp := s.roomForPoint()+s.states.Freeable(s.Dir) > 0; mayHelp || len(s.states.BorrowedKeys()) > 0 {
 			var freeErr error
-			if missing, freeErr = s.keeper.Free(ctx, need); freeErr != nil {
+			if missing, freeErr = s.states.Free(ctx, need); freeErr != nil {
 				return freeErr
 			}
 		}
 		switch {
-		case missing == 0 || len(s.keeper.Points()) < points:
+		case missing == 0 || len(s.states.Points()) < points:
 		case s.state.Phase.Unique() && !s.state.Saved:
 			return err
 		default:
@@ -116,16 +116,16 @@ func (s *Store) preserve(ctx context.Context, affected effects, recovered []tras
 // preserveTainted saves what it can of folders that are no version. After an error a state lacks a file, and a finding says so.
 func (s *Store) preserveTainted(ctx context.Context, affected effects) {
 	s.chooseTrashed(affected)
-	for lineage := range s.keeper.BorrowedKeys() {
+	for lineage := range s.states.BorrowedKeys() {
 		_ = s.packOverwritten(ctx, affected, lineage)
 	}
 	_ = s.planTrash(affected, nil)
 }
 
-func (s *Store) saveOverwritten(ctx context.Context, state history.State, affected effects) error {
+func (s *Store) saveOverwritten(ctx context.Context, state packstore.State, affected effects) error {
 	owed := s.owesPoint() && len(affected) > 0
-	lineages := s.keeper.BorrowedKeys()
-	if owed || s.keeper.HasLineage(state.Lineage) { // also a state that stands alone may have a damaged copy
+	lineages := s.states.BorrowedKeys()
+	if owed || s.states.HasLineage(state.Lineage) { // also a state that stands alone may have a damaged copy
 		lineages[state.Lineage] = true
 	}
 	for lineage := range lineages {
@@ -152,7 +152,7 @@ func (s *Store) packOverwritten(ctx context.Context, affected effects, lineage s
 		return err
 	}
 	overwritten := func(p string, n int64) bool { return affected[p].overwrites(n) }
-	return s.keeper.PackBlocks(ctx, saved.Blocks{Index: index, Lineage: lineage, Wanted: overwritten}, s.roomForPoint())
+	return s.states.PackBlocks(ctx, saved.Blocks{Index: index, Lineage: lineage, Wanted: overwritten}, s.roomForPoint())
 }
 
 // hashed returns some entries of the folders with their hashes. It reads the files unless the stored ones fit.

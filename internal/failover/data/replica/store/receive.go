@@ -12,7 +12,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
@@ -47,7 +47,7 @@ func (s *Store) Begin(ctx context.Context, used int64, isDiverged bool) error {
 		return nil // a checkpoint has dropped the Scan
 	}
 	if s.state.Phase == origin.Filling {
-		s.keeper.ExpectCopy(used, max(used-s.index.Used(), 0))
+		s.states.ExpectCopy(used, max(used-s.index.Used(), 0))
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func (s *Store) choosePhase(ctx context.Context, used int64, isDiverged bool) er
 }
 
 // markForSaving makes the present version a state that is saved before the next one is confirmed.
-func (s *Store) markForSaving(ctx context.Context, reason history.Reason) error {
+func (s *Store) markForSaving(ctx context.Context, reason packstore.Reason) error {
 	if s.Behind() {
 		if err := s.Checkpoint(ctx); err != nil {
 			return err
@@ -92,7 +92,7 @@ func (s *Store) KeepSuspect(ctx context.Context, which string) error {
 		return nil
 	}
 	s.state.NoteSuspect(which)
-	if err := s.markForSaving(ctx, history.Suspect); err != nil {
+	if err := s.markForSaving(ctx, packstore.Suspect); err != nil {
 		return err
 	}
 	if s.index == nil { // a checkpoint has dropped the Scan
@@ -239,7 +239,7 @@ func (s *Store) receiveBlock(e *tree.Entry, file *os.File, op tree.Op) error {
 	hash := s.key.Hash(block)
 	e.Hashes.Set(n, hash)
 	if s.state.Phase == origin.Filling {
-		s.keeper.PackArrival(hash, block)
+		s.states.PackArrival(hash, block)
 		return s.record(op)
 	}
 	if oldHash == tree.Zero {

@@ -70,7 +70,7 @@ func openCopiesOf(t *testing.T, release string) {
 			}
 		}
 		for _, saved := range listed.History {
-			past, err := stores[saved.Device].keeper.OpenSnapshot(t.Context(), saved.Number)
+			past, err := stores[saved.Device].states.OpenSnapshot(t.Context(), saved.Number)
 			check(t, err)
 			want := archivedFiles(t, fmt.Sprintf("%s/%d.tar", root, saved.ID))
 			if got := savedFiles(t, past); !maps.Equal(got, want) || past.Kept != saved.Kept || past.Reason != saved.Reason {

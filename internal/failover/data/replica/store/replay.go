@@ -60,7 +60,7 @@ func (s *Store) applyJournal(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := s.applier.followPlan(s.keeper.Trash(), s.Reserve/stepShare); err != nil {
+	if err := s.applier.followPlan(s.states.Trash(), s.Reserve/stepShare); err != nil {
 		return err
 	}
 	if s.state.Moves {
@@ -76,7 +76,7 @@ func (s *Store) applyJournal(ctx context.Context) error {
 
 // prepareReplay saves what the replay will overwrite, and checks that it can be finished.
 func (s *Store) prepareReplay(ctx context.Context, recovered []trash.Move) (effects, error) {
-	if err := s.keeper.Trash().SavePlan(trash.Plan{}); err != nil {
+	if err := s.states.Trash().SavePlan(trash.Plan{}); err != nil {
 		return nil, fmt.Errorf("remove the plan of an earlier attempt: %w", err)
 	}
 	affected, err := s.affected()
@@ -120,7 +120,7 @@ func (s *Store) beginReplay(affected effects) error {
 		return err
 	}
 	if len(affected.removals()) > 0 {
-		s.keeper.NoteRemoval()
+		s.states.NoteRemoval()
 	}
 	s.state.BeginReplay(s.journal.Committed(), affected.hasMoves())
 	return s.saveState()
@@ -169,7 +169,7 @@ func (s *Store) loseJournal() error {
 	s.noteDamage(s.shown(journalName))
 	if s.state.Replaying > 0 || !s.hashesFit() { // nothing can vouch for the folders either
 		s.letGo()
-		s.state.Spoil(false)
+		s.state.MarkDamaged(false)
 		if err := s.settle(); err != nil {
 			return err
 		}

@@ -16,7 +16,7 @@ import (
 // becomes a saved state itself. The caller has stored an Intent, and Restore calls commit, once or twice, before
 // the device gives up any of its copy. After an error up to there, the folders and the saved state are as they were.
 func (s *Store) Restore(ctx context.Context, number uint64, id string, commit func() error) error {
-	if !s.keeper.HasPoint(number) {
+	if !s.states.HasPoint(number) {
 		return saved.ErrNoPoint
 	}
 	err := s.restore(ctx, number, id, commit)
@@ -36,7 +36,7 @@ func (s *Store) restore(ctx context.Context, number uint64, id string, commit fu
 	if err != nil {
 		return err
 	}
-	reader, err := s.keeper.OpenSnapshot(ctx, number)
+	reader, err := s.states.OpenSnapshot(ctx, number)
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (s *Store) restore(ctx context.Context, number uint64, id string, commit fu
 	if s.Copy().ID != id || !s.Copy().Whole {
 		return errChangedOutside
 	}
-	s.state.Recall(number, s.keeper.Points()) // Adopt saves that
+	s.state.Recall(number, s.states.Points()) // Adopt saves that
 	return nil
 }
 
@@ -100,7 +100,7 @@ func (s *Store) replayRestore(ctx context.Context, recovery saved.Recovery, comm
 	if err != nil {
 		return fmt.Errorf("save the present data: %w", err)
 	}
-	if err := s.keeper.PackSpoiled(recovery, s.roomForPoint()); err != nil {
+	if err := s.states.PackOverwritten(recovery, s.roomForPoint()); err != nil {
 		return fmt.Errorf("save what other states have in the trash: %w", err)
 	}
 	if err := commit(); err != nil {
@@ -124,7 +124,7 @@ func (s *Store) prepareRestore(ctx context.Context, id string) (skipsJournal boo
 			return false, err
 		}
 		// The blocks go to a point, from there to the journal, and into the folders.
-		if 3*affected.overwritten()+affected.growth().bytes+s.keeper.PointBytes() > s.room() {
+		if 3*affected.overwritten()+affected.growth().bytes+s.states.PointBytes() > s.room() {
 			return true, nil
 		}
 	}
@@ -139,7 +139,7 @@ func (s *Store) prepareRestore(ctx context.Context, id string) (skipsJournal boo
 
 // Restorable returns the reason why a saved state cannot be restored, as far as the running program lets it tell.
 func (s *Store) Restorable(ctx context.Context, number uint64, role saved.Role) error {
-	reader, err := s.keeper.OpenSnapshot(ctx, number)
+	reader, err := s.states.OpenSnapshot(ctx, number)
 	if err != nil {
 		return err
 	}
@@ -205,7 +205,7 @@ type restoreJob struct {
 }
 
 // planRestore takes the index of the state with the key of the stored hashes.
-func (s *Store) planRestore(ctx context.Context, reader *saved.SnapshotReader, index *tree.Index, proof saved.Proof) (restoreJob, error) {
+func (s *Store) planRestore(ctx context.Context, reader *saved.SnapshotReader, index *tree.Index, proof saved.TrashCheck) (restoreJob, error) {
 	target := index.Clone()
 	for p := range index.All() {
 		if s.excluded(p) {
@@ -217,7 +217,7 @@ func (s *Store) planRestore(ctx context.Context, reader *saved.SnapshotReader, i
 			target.Set(p, e)
 		}
 	}
-	recovery, err := reader.PlanRecovery(ctx, saved.Restoration{Present: s.hashes.Index, Target: target, Key: tree.KeyOf(s.hashes.id), Proof: proof})
+	recovery, err := reader.PlanRecovery(ctx, saved.Restoration{Present: s.hashes.Index, Target: target, Key: tree.KeyOf(s.hashes.id), TrashCheck: proof})
 	return restoreJob{recovery, target, reader.Partial}, err
 }
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 )
 
 // A database viewer that is closed just after a move makes a checkpoint, which keeps the size of the file.
@@ -23,7 +23,7 @@ func TestWriteWithinTheSecondOfTheLastOneIsAnEdit(t *testing.T) {
 	}
 	a.repair("db")
 	a.expectNoBlame()
-	if reasons := a.reasonsOf("db", 'e'); !reasons[history.Edited] {
+	if reasons := a.reasonsOf("db", 'e'); !reasons[packstore.Edited] {
 		t.Errorf("the edit is saved as %v", reasons)
 	}
 }

@@ -73,10 +73,10 @@ func (s *Store) makeRoom(dir string, need demand) error {
 		return err
 	}
 	if missing := need.inodes + reserveInodes - all.inodes; need.inodes > 0 && missing > 0 {
-		if s.keeper.Trash().Taken(dir).Files < missing {
+		if s.states.Trash().Taken(dir).Files < missing {
 			return errNoInodes(dir)
 		}
-		if err := s.keeper.TrimTrash(dir, trash.Amount{Files: missing}, nil); err != nil {
+		if err := s.states.TrimTrash(dir, trash.Amount{Files: missing}, nil); err != nil {
 			return err
 		}
 	}
@@ -87,10 +87,10 @@ func (s *Store) makeRoom(dir string, need demand) error {
 }
 
 func (s *Store) freeBytes(dir string, missing int64) error {
-	if s.keeper.Freeable(dir) < missing || s.restoring {
+	if s.states.Freeable(dir) < missing || s.restoring {
 		return errNeeds(dir, missing)
 	}
-	left, err := s.keeper.Free(context.Background(), saved.Need{Dir: dir, Bytes: missing, Level: retention.Urgent})
+	left, err := s.states.Free(context.Background(), saved.Need{Dir: dir, Bytes: missing, Level: retention.Urgent})
 	if err != nil {
 		return err
 	}
@@ -118,11 +118,11 @@ func (s *Store) MakeWay(ctx context.Context) error {
 		if err != nil {
 			continue // a missing folder has a finding of its own
 		}
-		if err := s.keeper.TrimTrash(dir, trash.Amount{Files: reserveInodes/2 - all.inodes}, nil); err != nil {
+		if err := s.states.TrimTrash(dir, trash.Amount{Files: reserveInodes/2 - all.inodes}, nil); err != nil {
 			return err
 		}
 		if missing := s.Reserve - forUsers; missing > s.Reserve/4 {
-			if err := s.keeper.MakeWay(ctx, dir, missing); err != nil {
+			if err := s.states.FreeForProgram(ctx, dir, missing); err != nil {
 				return err
 			}
 		}
@@ -172,7 +172,7 @@ func (s *Store) Obstacle() error {
 		return err
 	}
 	return s.fitReplay(s.growth, func(dir string, missing int64) error {
-		if s.keeper.Freeable(dir) >= missing {
+		if s.states.Freeable(dir) >= missing {
 			return nil
 		}
 		return errNeeds(dir, missing)

@@ -16,7 +16,7 @@ type Point = saved.Point
 
 // Saved is the part of a Store that needs neither the folders nor any room.
 type Saved interface {
-	States() *saved.Keeper
+	States() *saved.States
 	Notes() origin.Notes
 	Close()
 }
@@ -37,10 +37,10 @@ func OpenSaved(c Config) (Saved, error) {
 }
 
 // States returns the saved states.
-func (s *Store) States() *saved.Keeper { return s.keeper }
+func (s *Store) States() *saved.States { return s.states }
 
-func (s *Store) openKeeper() (err error) {
-	s.keeper, err = saved.Open(saved.Config{
+func (s *Store) openStates() (err error) {
+	s.states, err = saved.Open(saved.Config{
 		Path: s.path(), Shown: s.Dir, Layout: s.Layout, Folders: s.folders, Ledger: &s.state.Ledger, CopyBytes: s.CopyBytes, Host: host{s},
 		LoadAnchor: s.loadAnchor, Chosen: s.Chosen,
 	})
@@ -77,14 +77,14 @@ func (h host) Suspect(p string, n int64) error {
 
 // Packing reports whether Pack has work.
 func (s *Store) Packing() bool {
-	return s.hasVersion(s.state.ID) && !s.journal.MidVersion() && s.keeper.HasBacklog()
+	return s.hasVersion(s.state.ID) && !s.journal.MidVersion() && s.states.HasBacklog()
 }
 
 // packBeforeReady is called before a takeover becomes likely, whose program would overwrite borrowed blocks. The next
 // saved state meets any error again.
 func (s *Store) packBeforeReady(ctx context.Context, limit saved.Effort) {
 	if s.hashesFit() && s.state.Whole {
-		_ = s.keeper.PackAhead(ctx, limit)
+		_ = s.states.PackAhead(ctx, limit)
 	}
 }
 
@@ -93,7 +93,7 @@ func (s *Store) Pack(ctx context.Context) error {
 	if !s.Packing() {
 		return nil
 	}
-	err := s.keeper.PackAhead(ctx, saved.InBackground)
+	err := s.states.PackAhead(ctx, saved.InBackground)
 	damage, differs := errors.AsType[saved.DamageError](err)
 	switch {
 	case differs && s.isDamaged(damage.Path, damage.Block):
@@ -103,5 +103,5 @@ func (s *Store) Pack(ctx context.Context) error {
 	case err != nil:
 		return err
 	}
-	return s.keeper.Review(ctx)
+	return s.states.Review(ctx)
 }

@@ -55,7 +55,7 @@ func TestOnlyRuntimeExpiresPoints(t *testing.T) {
 			check(t, err)
 			defer s.Close()
 			time.Sleep(boot.runs)
-			check(t, s.keeper.Expire(t.Context()))
+			check(t, s.states.Maintain(t.Context()))
 			check(t, s.Checkpoint(t.Context()))
 			if got := firstBytes(t, s); got != boot.want {
 				t.Errorf("after %+v, the points have %q", boot, got)
@@ -83,12 +83,12 @@ func TestStatesNeedNothingButTheHistory(t *testing.T) {
 func TestDroppedPointDoesNotReturn(t *testing.T) {
 	a := newStandby(t)
 	a.follow("db", 'd')
-	dropped := a.keeper.Points()[3].Number
-	check(t, a.keeper.Drop(t.Context(), dropped))
+	dropped := a.states.Points()[3].Number
+	check(t, a.states.Drop(t.Context(), dropped))
 	a.reopen()
 	a.follow("db", 'e')
-	if got := firstBytes(t, a); got != "oabd" || a.keeper.HasPoint(dropped) {
-		t.Errorf("%+v have %q", a.keeper.Points(), got)
+	if got := firstBytes(t, a); got != "oabd" || a.states.HasPoint(dropped) {
+		t.Errorf("%+v have %q", a.states.Points(), got)
 	}
 }
 
@@ -97,12 +97,12 @@ func TestReplayPacksWhatIsBorrowed(t *testing.T) {
 	a.CopyBytes = 1
 	a.reopen()
 	a.follow("db", 'd')
-	if p := a.keeper.Points()[3]; p.Borrowed != tree.BlockSize {
+	if p := a.states.Points()[3]; p.Borrowed != tree.BlockSize {
 		t.Fatalf("the point is %+v", p)
 	}
 	a.reopen()
-	if got := firstBytes(t, a); got != "oabc" || !a.keeper.Points()[3].StandsAlone() {
-		t.Errorf("%+v have %q", a.keeper.Points(), got)
+	if got := firstBytes(t, a); got != "oabc" || !a.states.Points()[3].StandsAlone() {
+		t.Errorf("%+v have %q", a.states.Points(), got)
 	}
 }
 
@@ -110,7 +110,7 @@ func TestStateOfOtherFoldersIsOnlyExported(t *testing.T) {
 	a := newStandby(t)
 	a.Layout.Dirs = []string{t.TempDir(), a.folder}
 	a.reopen()
-	err := a.Restorable(t.Context(), a.keeper.Points()[0].Number, saved.Standby)
+	err := a.Restorable(t.Context(), a.states.Points()[0].Number, saved.Standby)
 	if got := firstBytes(t, a); !strings.HasPrefix(got, "oab") || !strings.Contains(fmt.Sprint(err), "other folders") {
 		t.Errorf("the points have %q, and a restore says: %v", got, err)
 	}
@@ -125,8 +125,8 @@ func TestMigrationWaitsForRoom(t *testing.T) {
 			sc.visit(t, func(t *testing.T, s *Store) {
 				time.Sleep(2 * retention.MaxAge)
 				sc.maintain(t, s)
-				if err := s.makeRoom(s.Dir, demand{bytes: 1}); !IsFull(err) || s.keeper.MigrationNeeds() == 0 {
-					t.Errorf("the migration needs %d bytes, and new data gets %v", s.keeper.MigrationNeeds(), err)
+				if err := s.makeRoom(s.Dir, demand{bytes: 1}); !IsFull(err) || s.states.MigrationNeeds() == 0 {
+					t.Errorf("the migration needs %d bytes, and new data gets %v", s.states.MigrationNeeds(), err)
 				}
 			})
 			sc.visit(t, sc.compare)
@@ -147,7 +147,7 @@ func (sc *scene) expectAlone(t *testing.T) {
 	check(t, err)
 	defer saved.Close()
 	s := saved.(*Store)
-	if s.keeper.Migrating() || s.keeper.HasOlder() {
+	if s.states.Migrating() || s.states.HasOlder() {
 		t.Error("the old restore points remain")
 	}
 	for _, want := range sc.States {
@@ -170,12 +170,12 @@ func TestOlderStatesOpenWithoutAWrite(t *testing.T) {
 func TestHolderGetsAllRoomBack(t *testing.T) {
 	a := newStandby(t)
 	a.start()
-	for _, p := range a.keeper.Points() {
-		check(t, a.keeper.Drop(t.Context(), p.Number))
+	for _, p := range a.states.Points() {
+		check(t, a.states.Drop(t.Context(), p.Number))
 	}
-	check(t, a.keeper.Expire(t.Context()))
-	if usage := a.keeper.Usage(); usage.Bytes > 0 {
-		t.Errorf("the history takes %+v", usage)
+	check(t, a.states.Maintain(t.Context()))
+	if usage := a.states.Usage(); usage.Bytes > 0 {
+		t.Errorf("the packs take %+v", usage)
 	}
 }
 
@@ -184,10 +184,10 @@ func TestChangingFileOfAnOlderPointIsPacked(t *testing.T) {
 	sc := unpackScene(t, lab.FourthRelease, "gap", t.TempDir())
 	sc.config.CopyBytes = 1
 	sc.visit(t, func(t *testing.T, s *Store) {
-		before, err := s.keeper.Wanted(t.Context(), s.keeper.Points()[len(s.keeper.Points())-1].Number, saved.Asked)
+		before, err := s.states.Wanted(t.Context(), s.states.Points()[len(s.states.Points())-1].Number, saved.Asked)
 		check(t, err)
 		check(t, os.WriteFile(s.Folders().Abs(string(before.Blocks[0].Path)), nil, 0o600))
-		if after, err := s.keeper.Wanted(t.Context(), s.keeper.Points()[len(s.keeper.Points())-1].Number, saved.Asked); len(after.Blocks) != len(before.Blocks) {
+		if after, err := s.states.Wanted(t.Context(), s.states.Points()[len(s.states.Points())-1].Number, saved.Asked); len(after.Blocks) != len(before.Blocks) {
 			t.Errorf("%d blocks are wanted instead of %d: %v", len(after.Blocks), len(before.Blocks), err)
 		}
 	})
@@ -202,7 +202,7 @@ func TestContentOfAnOldPointGetsANewOne(t *testing.T) {
 		time.Sleep(2 * retention.MaxAge)
 		a.follow("db", 'd')
 		a.follow("db", 'e')
-		check(t, a.keeper.Expire(t.Context()))
+		check(t, a.states.Maintain(t.Context()))
 		if got := firstBytes(t, a); got != "cd" {
 			t.Errorf("the points have %q", got)
 		}
@@ -211,12 +211,12 @@ func TestContentOfAnOldPointGetsANewOne(t *testing.T) {
 
 func TestUniqueContentIsSavedAgainAfterADrop(t *testing.T) {
 	a := newStandby(t)
-	first := a.keeper.Points()[0].Number
+	first := a.states.Points()[0].Number
 	if err := a.Restore(t.Context(), first, authoredID+".1", func() error { return os.ErrDeadlineExceeded }); err == nil {
 		t.Fatal("the restore has ignored its commit")
 	}
 	check(t, a.emptyJournal())
-	check(t, a.keeper.Drop(t.Context(), a.keeper.Points()[3].Number))
+	check(t, a.states.Drop(t.Context(), a.states.Points()[3].Number))
 	check(t, a.Restore(t.Context(), first, authoredID+".2", func() error { return nil }))
 	if got := firstBytes(t, a); got != "oabc" {
 		t.Errorf("the points have %q", got)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/journal"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/origin"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved/trash"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
@@ -63,8 +63,8 @@ func (s *Store) saveState() error {
 	if s.onlySaved {
 		return nil
 	}
-	if s.keeper != nil { // or it is being opened
-		s.state.NoteRuntime(s.keeper.Runtime())
+	if s.states != nil { // or it is being opened
+		s.state.NoteRuntime(s.states.Runtime())
 	}
 	text, err := origin.Encode(s.state)
 	if err == nil {
@@ -84,7 +84,7 @@ func (s *Store) emptyJournal() error {
 	if err := s.saveState(); err != nil {
 		return err
 	}
-	if err := s.keeper.Trash().SavePlan(trash.Plan{}); err != nil {
+	if err := s.states.Trash().SavePlan(trash.Plan{}); err != nil {
 		return fmt.Errorf("remove the plan of the last replay: %w", err)
 	}
 	return s.journal.Reset(s.state.Salt, s.JournalBytes)
@@ -122,7 +122,7 @@ func (s *Store) SetTag(tag uint64) error {
 // letGo precedes a transition after which the folders are no longer what the state describes, and settle follows it.
 func (s *Store) letGo() {
 	s.DropScan()
-	s.saveBeforeChange(context.Background(), history.Routine)
+	s.saveBeforeChange(context.Background(), packstore.Routine)
 }
 
 // settle saves the state. Only tainted folders keep their journal.

@@ -64,7 +64,7 @@ type Config struct {
 // context, the caller must close it, and may open it again.
 type Store struct {
 	Config
-	keeper      *saved.Keeper
+	states      *saved.States
 	private     *safepath.Dir
 	folders     *tree.Folders
 	state       origin.State
@@ -93,7 +93,7 @@ type Store struct {
 	// urgent says that the journal has a Move, crowds the disk, or removes a WAL or a rollback journal. A person who opened
 	// that database would change it by its recovery, so the folders must not stay in that state.
 	urgent bool
-	// replayed has the bytes of the last replay that the history has not followed yet, and packed its writes so far.
+	// replayed has the bytes of the last replay that the packs have not followed yet, and packed their writes so far.
 	replayed, packed int64
 }
 
@@ -158,7 +158,7 @@ func (s *Store) openPrivate() (err error) {
 	if s.hashes, err = loadHashes(s.path(hashesName), journal.NoLimit); err != nil {
 		return err
 	}
-	if err := s.openKeeper(); err != nil {
+	if err := s.openStates(); err != nil {
 		return fmt.Errorf("list the saved states: %w", err)
 	}
 	return nil
@@ -201,8 +201,8 @@ func (s *Store) tidyPrivate() error {
 // Close closes the files. It loses no confirmed version.
 func (s *Store) Close() {
 	_ = errors.Join(s.applier.closeFile(), s.applier.awaitFlush())
-	if s.keeper != nil {
-		s.keeper.Close()
+	if s.states != nil {
+		s.states.Close()
 	}
 	_ = filelock.Close(s.journalFile)
 	if s.folders != nil {
@@ -226,7 +226,7 @@ func (s *Store) Copy() takeover.Copy {
 
 // TakeWritten returns about the bytes that versions have written to the disk since the last call.
 func (s *Store) TakeWritten() int64 {
-	packed := s.keeper.Usage().Written
+	packed := s.states.Usage().Written
 	followed := min(packed-s.packed, s.replayed) // the first copy in the packs does not recur
 	s.packed = packed
 	s.replayed -= followed

@@ -47,7 +47,7 @@ func (all effects) makeWayFor(recovered []trash.Move) {
 
 // chooseTrashed marks the files whose removed blocks go to the trash instead of the packs.
 func (s *Store) chooseTrashed(affected effects) {
-	if !s.keeper.UsesTrash() {
+	if !s.states.UsesTrash() {
 		return
 	}
 	skipped := s.skippedByReplay()
@@ -65,9 +65,9 @@ func (s *Store) planTrash(affected effects, recovered []trash.Move) error {
 		if !e.trashed {
 			continue
 		}
-		f := trash.File{Point: s.keeper.LastNumber(), Path: tree.HashText(p), Size: e.old.Size}
+		f := trash.File{Point: s.states.LastNumber(), Path: tree.HashText(p), Size: e.old.Size}
 		f.First, _ = e.firstRemoved()
-		f.Place = s.keeper.Trash().PlaceFor(p)
+		f.Place = s.states.Trash().PlaceFor(p)
 		f.Used = (f.End() - f.First) * tree.BlockSize
 		if s.hashesFit() {
 			known := s.hashes.Get(p).OrEmpty()
@@ -84,7 +84,7 @@ func (s *Store) planTrash(affected effects, recovered []trash.Move) error {
 			return err
 		}
 	}
-	if err := s.keeper.Trash().SavePlan(plan); err != nil {
+	if err := s.states.Trash().SavePlan(plan); err != nil {
 		return fmt.Errorf("plan the moves to the trash: %w", err)
 	}
 	return nil

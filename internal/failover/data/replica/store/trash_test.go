@@ -63,7 +63,7 @@ func (a *album) remove(names ...string) uint64 {
 	check(a.T, a.Receive(a.Context(), ops))
 	check(a.T, a.Commit(a.Context(), commitOf(4, a.index.Sums())))
 	check(a.T, a.Checkpoint(a.Context()))
-	return a.keeper.LastNumber()
+	return a.states.LastNumber()
 }
 
 // leave fills the card of a directory until so much is free.
@@ -100,7 +100,7 @@ func TestRemovalInTwoVersionsIsUndone(t *testing.T) {
 	before := a.remove("photo2", "photo3", "photo4", "photo5", "photo6", "photo7")
 	check(t, a.Scan(t.Context(), authoredID))
 	a.remove("photo0", "photo1")
-	if trashed := len(a.keeper.Trash().Files()); trashed != 6 {
+	if trashed := len(a.states.Trash().Files()); trashed != 6 {
 		t.Errorf("the trash has %d files, not the six of the first version", trashed)
 	}
 	a.expectRestore(before)
@@ -111,12 +111,12 @@ func TestTrashEndsWithItsLastPoint(t *testing.T) {
 	a := newAlbum(t, card+"/data", card+"/private", 1)
 	before := a.removePhotos()
 	a.follow("db", 'b')
-	for _, p := range a.keeper.Points() {
-		check(t, a.keeper.Expire(t.Context()))
+	for _, p := range a.states.Points() {
+		check(t, a.states.Maintain(t.Context()))
 		if files, _ := os.ReadDir(a.Dir + "/trash"); (len(files) == len(a.photos)) != (p.Number <= before) {
-			t.Errorf("with the points %+v, the trash has %d files", a.keeper.Points(), len(files))
+			t.Errorf("with the points %+v, the trash has %d files", a.states.Points(), len(files))
 		}
-		check(t, a.keeper.Drop(t.Context(), p.Number))
+		check(t, a.states.Drop(t.Context(), p.Number))
 	}
 }
 
@@ -127,7 +127,7 @@ func TestProgramGetsNoMoreOfTheTrashThanItNeeds(t *testing.T) {
 	a.start()
 	a.leave(card, a.Reserve-2*photoBytes)
 	check(t, a.MakeWay(t.Context()))
-	past, err := a.keeper.OpenSnapshot(t.Context(), before)
+	past, err := a.states.OpenSnapshot(t.Context(), before)
 	check(t, err)
 	defer past.Close()
 	if len(past.Incomplete) != 2 || a.room() < 0 || a.Notes().ShortenedAt.IsZero() {
@@ -143,7 +143,7 @@ func TestPointBeforeARemovalMayExceedItsShare(t *testing.T) {
 	a.leave(card, a.Reserve+4*photoBytes)
 	for _, b := range []byte("bcd") {
 		a.follow("db", b)
-		check(t, a.keeper.Expire(t.Context()))
+		check(t, a.states.Maintain(t.Context()))
 	}
 	check(t, os.Remove(card+"/filler"))
 	a.expectRestore(before)
@@ -155,7 +155,7 @@ func TestTakeoverChecksThePacks(t *testing.T) {
 	check(t, a.Checkpoint(t.Context()))
 	check(t, os.Truncate(a.Dir+"/history/0000000000000001.pack", photoBytes))
 	a.start()
-	taken := a.keeper.LastNumber()
+	taken := a.states.LastNumber()
 	for name := range a.photos {
 		check(t, os.Remove(a.folder+"/"+name))
 	}
@@ -178,7 +178,7 @@ func TestTruncationNeedsNoRoomBeyondTheReserve(t *testing.T) {
 	check(t, a.Receive(t.Context(), []tree.Op{{Verb: tree.Put, Path: "0/photo0", Meta: empty}}))
 	check(t, a.Commit(t.Context(), commitOf(4, a.index.Sums())))
 	check(t, a.Checkpoint(t.Context()))
-	a.expectRestore(a.keeper.LastNumber())
+	a.expectRestore(a.states.LastNumber())
 }
 
 func TestListNoticesALostTrash(t *testing.T) {
@@ -186,9 +186,9 @@ func TestListNoticesALostTrash(t *testing.T) {
 	a.removePhotos()
 	check(t, os.RemoveAll(a.folder+"/.edgeraft"))
 	for range 2 {
-		check(t, a.keeper.Expire(t.Context()))
+		check(t, a.states.Maintain(t.Context()))
 	}
-	if p := a.keeper.Points()[0]; p.Lacks == "" {
+	if p := a.states.Points()[0]; p.Lacks == "" {
 		t.Errorf("the point is %+v", p)
 	}
 }

@@ -15,7 +15,7 @@ import (
 // The restore points of formats 1 and 2 lead back from the folders. Open gives them an anchor, which takes no room,
 // and from then on they borrow like any other state until package saved has converted them.
 
-func (s *Store) needsAnchor() bool { return s.state.Generation != 0 && !s.keeper.Migrating() }
+func (s *Store) needsAnchor() bool { return s.state.Generation != 0 && !s.states.Migrating() }
 
 // upgrade comes before anything else can change the folders or their hashes.
 func (s *Store) upgrade(ctx context.Context) error {
@@ -24,7 +24,7 @@ func (s *Store) upgrade(ctx context.Context) error {
 			return err
 		}
 	}
-	return s.keeper.SecureOlder(ctx)
+	return s.states.SecureOlder(ctx)
 }
 
 func (s *Store) anchorChain(ctx context.Context) error {
@@ -33,12 +33,12 @@ func (s *Store) anchorChain(ctx context.Context) error {
 			return err
 		}
 	}
-	if s.needsAnchor() && (s.keeper.HasOlder() || s.Behind()) {
+	if s.needsAnchor() && (s.states.HasOlder() || s.Behind()) {
 		if err := s.linkHashes(ctx); err != nil {
 			return err
 		}
 	}
-	s.state.CloseChain(s.keeper.HasPoint)
+	s.state.CloseChain(s.states.HasPoint)
 	return s.saveState()
 }
 

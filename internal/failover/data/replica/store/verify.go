@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/origin"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
@@ -99,7 +99,7 @@ func (s *Store) removeStaleCompanions(ctx context.Context) (removed bool, err er
 		return false, nil
 	}
 	paths := slices.Collect(maps.Keys(stale))
-	if err := s.keepPart(ctx, stale, history.Failover); err != nil {
+	if err := s.keepPart(ctx, stale, packstore.Failover); err != nil {
 		return false, err
 	}
 	for _, p := range paths {

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/takeover"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
@@ -302,7 +302,7 @@ func TestDamageIsFoundAfterTheStandbyFollows(t *testing.T) {
 	}
 	p.connect()
 	p.converge()
-	if p.saved(history.Damaged, "big") == "" {
+	if p.saved(packstore.Damaged, "big") == "" {
 		t.Error("the damaged state is not saved")
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/store"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 	"github.com/edgeraft/edgeraft/internal/test/powercut"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
@@ -74,7 +74,7 @@ func TestPowerCuts(t *testing.T) {
 		if has != confirmed && has != confirmed+1 {
 			t.Fatalf("cut at %d (%v): the standby has version %d, and has confirmed %d", at, mode, has, confirmed)
 		}
-		if own, _ := os.ReadFile(p.to + "/own"); string(own) != "only here" && p.saved(history.Initial, "own") != "only here" {
+		if own, _ := os.ReadFile(p.to + "/own"); string(own) != "only here" && p.saved(packstore.Initial, "own") != "only here" {
 			t.Fatalf("cut at %d (%v): the standby's own file is lost", at, mode)
 		}
 		cuts++
@@ -90,10 +90,10 @@ func TestFullDiskAndIdleFolder(t *testing.T) {
 	p.connect()
 	p.converge()
 	last := describe(t, p.from)
-	check(t, errors.Join(p.store.Maintain(t.Context()), p.store.Pack(t.Context()), p.store.States().Expire(t.Context())))
+	check(t, errors.Join(p.store.Maintain(t.Context()), p.store.Pack(t.Context()), p.store.States().Maintain(t.Context())))
 	before := card.Written()
 	p.send()
-	check(t, errors.Join(p.store.Maintain(t.Context()), p.store.Pack(t.Context()), p.store.States().Expire(t.Context())))
+	check(t, errors.Join(p.store.Maintain(t.Context()), p.store.Pack(t.Context()), p.store.States().Maintain(t.Context())))
 	if written := card.Written() - before; written > 0 {
 		t.Errorf("an idle folder has written %d bytes", written)
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/store"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/takeover"
 )
 
@@ -70,5 +70,5 @@ func TestOwnFilesAreKeptWhenTheirExclusionEnds(t *testing.T) {
 }
 
 func (p *pair) keepsOwnData() bool {
-	return slices.ContainsFunc(p.store.States().Points(), func(point store.Point) bool { return point.Kept && point.Reason == history.OwnData })
+	return slices.ContainsFunc(p.store.States().Points(), func(point store.Point) bool { return point.Kept && point.Reason == packstore.OwnData })
 }

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/store"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/takeover"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
@@ -99,7 +99,7 @@ func TestFirstCopyResumesAndFollowsAWriter(t *testing.T) {
 }
 
 // saved returns the content of the matching files in all states that were saved for a reason.
-func (p *pair) saved(reason history.Reason, pattern string) string {
+func (p *pair) saved(reason packstore.Reason, pattern string) string {
 	var all []byte
 	for _, point := range p.store.States().Points() {
 		if point.Reason != reason {
@@ -125,17 +125,17 @@ func (p *pair) saved(reason history.Reason, pattern string) string {
 func TestChangesFromOutside(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(p *pair) error
-		reason history.Reason
+		reason packstore.Reason
 		kept   string
 	}{
-		"edit":     {func(p *pair) error { return writeAt(p.to+"/db", 0, []byte("edited by hand")) }, history.Edited, "edited by hand"},
-		"emptied":  {func(p *pair) error { return os.Remove(p.to + "/db") }, history.Edited, ""},
-		"replaced": {func(p *pair) error { return errors.Join(os.Rename(p.to, p.to+".old"), os.Mkdir(p.to, 0o755)) }, history.Edited, ""},
-		"state":    {func(p *pair) error { return os.Truncate(p.config.Dir+"/state.json", 9) }, history.Damaged, "one"},
+		"edit":     {func(p *pair) error { return writeAt(p.to+"/db", 0, []byte("edited by hand")) }, packstore.Edited, "edited by hand"},
+		"emptied":  {func(p *pair) error { return os.Remove(p.to + "/db") }, packstore.Edited, ""},
+		"replaced": {func(p *pair) error { return errors.Join(os.Rename(p.to, p.to+".old"), os.Mkdir(p.to, 0o755)) }, packstore.Edited, ""},
+		"state":    {func(p *pair) error { return os.Truncate(p.config.Dir+"/state.json", 9) }, packstore.Damaged, "one"},
 		"bit rot": {func(p *pair) error {
 			info, _ := os.Stat(p.to + "/db")
 			return errors.Join(writeAt(p.to+"/db", 0, []byte("O")), os.Chtimes(p.to+"/db", time.Time{}, info.ModTime()))
-		}, history.Damaged, "One two"},
+		}, packstore.Damaged, "One two"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -175,7 +175,7 @@ func TestOldHolderReturns(t *testing.T) {
 	}
 	p.connect()
 	p.converge()
-	if got := p.saved(history.Failover, "*"); got != "pageslast commitsame" {
+	if got := p.saved(packstore.Failover, "*"); got != "pageslast commitsame" {
 		t.Errorf("%q is kept, want all files, with the WAL", got)
 	}
 }

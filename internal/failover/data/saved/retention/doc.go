@@ -1,13 +1,15 @@
 // Package retention decides which saved states end. It has no clock and no I/O.
 //
-// Invariants:
+// # Rules
 //
-//  1. A kept state never ends.
-//  2. Age is the time for which the device has run since it saved the state. No time of day takes part, so a step
-//     of the clock expires nothing.
-//  3. Neither age nor number takes the newest restore point, or the newest one that is not weak. Only an urgent
-//     shortage takes those, or the newest unique one. A shortage may name other points to stay in place of the newest.
-//  4. A shortage takes the oldest points first, and no more than it needs.
-//  5. The point before a removal does not end merely because the points exceed their share. If they exceed their
-//     number, those before the largest removals go last.
+//  1. A kept state never ends. All other states are restore points.
+//  2. A point ends after MaxAge. Its age is the time for which the device has run since it saved the point. No time of
+//     day takes part, so a step of the clock expires nothing.
+//  3. Neither age nor number ends the newest point, or the newest point that is not weak.
+//  4. A shortage ends the oldest points first, and no more than it needs. Its level says which points it may end: Tidy
+//     only ordinary points, Pressing also the points before removals, and Urgent also the two newest points of rule 3
+//     and the newest unique point. A shortage may name other points to be protected in place of those two.
+//  5. Unless it is urgent, a shortage ends nothing if all that it may end is less than an eighth of what it needs.
+//  6. Beyond MaxPoints, the points are thinned out. Routine points go first, and the points before the largest
+//     removals go last. Among equal points, the one goes whose neighbours are closest in time.
 package retention

@@ -2,12 +2,16 @@ package retention
 
 import "slices"
 
-// Unreplaced returns the points before those removals whose room no data has taken since, oldest and fullest first.
-// present is the size of today's data. Of files that come and go, only the last few count, since each replaces the one before.
+// Unreplaced returns the points before the removals whose room no data has taken since: each has more data than the
+// folders have now, and than any later point before a removal. The result is oldest first, and so also largest first.
+// present is the size of today's data.
+//
+// Temporary files that come and go yield only their last point, because each such file takes the room of the one
+// before.
 func Unreplaced(states []State, present int64) (points []State) {
 	highest := present
 	for _, s := range slices.Backward(states) {
-		if s.Guards && s.Data > highest {
+		if s.BeforeRemoval && s.Data > highest {
 			points = append(points, s)
 			highest = s.Data
 		}

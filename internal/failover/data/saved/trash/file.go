@@ -13,13 +13,19 @@ import (
 
 // File describes a removed file, or the end of a truncated one.
 type File struct {
-	Point uint64 `json:"point"` // no saved state with a higher number relies on it
-	Path  uint64 `json:"path"`  // the tree.HashText of its last path
-	Sum   uint64 `json:"sum"`   // of the hashes of the whole file, or 0 if that is unknown
-	First int64  `json:"first"` // the number of its first block
-	Size  int64  `json:"size"`  // of the whole file
-	Used  int64  `json:"used"`  // about the bytes that it takes
-	// Place is the root of the folder that has it, or "" for the private directory.
+	// Point is the highest number of a saved state that may need the file.
+	Point uint64 `json:"point"`
+	// Path is the tree.HashText of the file's last path.
+	Path uint64 `json:"path"`
+	// Sum is the sum of the hashes of the whole file, or 0 if that is unknown.
+	Sum uint64 `json:"sum"`
+	// First is the number of the first block that is in the trash. It is 0 unless the file was truncated.
+	First int64 `json:"first"`
+	// Size is the size of the whole file.
+	Size int64 `json:"size"`
+	// Used is about the number of bytes that the file takes in the trash.
+	Used int64 `json:"used"`
+	// Place is the root of the folder whose trash has the file, or "" for the private directory.
 	Place string `json:"place,omitempty"`
 }
 
@@ -51,7 +57,7 @@ type Reader struct {
 	file  *os.File
 }
 
-// Read fills b with block n of a File, as if that had this size.
+// Read fills b with block n of a File, as if the file had this size.
 func (r *Reader) Read(f File, n, size int64, b *tree.Block) (err error) {
 	if !f.Covers(n) {
 		return fs.ErrNotExist
@@ -72,7 +78,7 @@ func (r *Reader) Close() {
 	r.file = nil
 }
 
-// openFlags do not wait for a pipe, and let a 32-bit system open a file of 2 GiB.
+// openFlags keep an open from waiting for a pipe, and let a 32-bit system open a file of 2 GiB.
 const openFlags = syscall.O_NONBLOCK | syscall.O_LARGEFILE
 
 func (t *Trash) open(f File) (*os.File, error) {
@@ -80,7 +86,8 @@ func (t *Trash) open(f File) (*os.File, error) {
 	return at.root.OpenFile(at.name, os.O_RDONLY|openFlags, 0)
 }
 
-// Hash reads a File. It fails if a restore would bring further bytes along, or the connection of a database viewer.
+// Hash returns the hashes of a File's blocks. It fails if the file has grown, or if a database viewer has it open,
+// because a restore would bring those bytes or that connection along.
 func (t *Trash) Hash(ctx context.Context, f File, key tree.Key) (*tree.Hashes, error) {
 	file, err := t.open(f)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
-// PlaceFor returns the place to which a path can be renamed.
+// PlaceFor returns the place of the trash to which a path can be renamed. A rename cannot cross a mount.
 func (t *Trash) PlaceFor(p string) string {
 	folder := t.parent(tree.RootOf(p))
 	if tree.MountOf(folder) != tree.MountOf(t.shown) || tree.BindOf(folder) != tree.BindOf(t.shown) {
@@ -44,11 +44,13 @@ func (t *Trash) makePlace(place string) error {
 	return nil
 }
 
-// Mover carries moves out.
+// Mover carries out moves.
 type Mover struct {
 	*Trash
-	Step int64 // the bytes of room that it may take meanwhile
-	// Own makes sure that a file of the folders, if it exists, may be written, and has no other name.
+	// Step is the room in bytes that a move may take while it copies.
+	Step int64
+	// Own makes sure that a file of the folders, if it exists, may be written and has no other name. Otherwise
+	// truncating it would also change its hard links.
 	Own func(p string) error
 }
 
@@ -79,11 +81,13 @@ func (t *Trash) Flush(moves []Move) error {
 }
 
 func (m Mover) move(move Move, from, to location) error {
-	if _, err := from.root.Lstat(from.name); tree.IsGone(err) { // an interrupted replay has moved it
+	// An interrupted replay has already moved the file.
+	if _, err := from.root.Lstat(from.name); tree.IsGone(err) {
 		return nil
 	}
 	if move.File.First == 0 {
-		if err := rename(from, to); !errors.Is(err, syscall.EXDEV) { // a bind mount forbids a rename within one disk
+		// A bind mount forbids a rename even within one disk, and the file is then copied in steps.
+		if err := rename(from, to); !errors.Is(err, syscall.EXDEV) {
 			return err
 		}
 	}
@@ -107,7 +111,8 @@ func rename(from, to location) error {
 	return unix.Renameat(int(fromDir.Fd()), path.Base(from.name), int(toDir.Fd()), path.Base(to.name))
 }
 
-// moveEnd goes backwards, and shortens the source after each step that is durable in the target.
+// moveEnd moves the blocks from first on, beginning with the last ones. It shortens the source after each step that is
+// durable in the target, so the move needs room for only one step, and a power cut loses no block.
 func moveEnd(from, to location, first, step int64) error {
 	source, err := from.open(os.O_RDWR)
 	if err != nil {
@@ -139,7 +144,7 @@ func moveEnd(from, to location, first, step int64) error {
 	return source.Sync()
 }
 
-// copyBlocks leaves holes for zeros, and flushes the target.
+// copyBlocks copies a range of blocks, and flushes the target. It leaves holes for blocks of zeros.
 func copyBlocks(source, target *os.File, begin, end, size int64) error {
 	var block, zeros tree.Block
 	for n := begin; n < end; n++ {

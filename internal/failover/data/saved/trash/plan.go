@@ -16,37 +16,41 @@ import (
 const (
 	planName = "trash-plan"
 	planSalt = 0x7472617368
-	// frameMoves keeps a frame within its limit, whatever the paths are.
+	// frameMoves is the number of moves that keeps a frame within its limit, however long the paths are.
 	frameMoves = 64
 )
 
-// Move is the way of one File between the trash and a path of the folders.
+// Move pairs a File of the trash with a path of the folders.
 type Move struct {
-	Path []byte `json:"path"` // not always UTF-8
+	// Path is not always UTF-8.
+	Path []byte `json:"path"`
 	File File   `json:"file"`
 }
 
 // Stage says how far a Plan has come. The values are stored.
 type Stage int
 
-// The stages. A Move must not be repeated in a later one, in which its path may have other content.
+// A Move must not be repeated in a later stage, because its path may have other content by then.
 const (
 	Discarding Stage = iota
 	Recovering
 	Done
 )
 
-// Plan has the moves with which a replay begins. It is stored as frames of JSON, each with a part of it. A commit ends it.
+// Plan has the moves with which a replay begins. It is stored as frames of JSON, each with a part of the plan. A commit
+// frame marks its end.
 type Plan struct {
-	Stage   Stage  `json:"stage,omitempty"`
-	Discard []Move `json:"discard,omitempty"` // into the trash
-	Recover []Move `json:"recover,omitempty"` // out of it; those of one path in the order of their blocks
+	Stage Stage `json:"stage,omitempty"`
+	// Discard has the moves into the trash.
+	Discard []Move `json:"discard,omitempty"`
+	// Recover has the moves out of the trash. The moves of one path are in the order of their blocks.
+	Recover []Move `json:"recover,omitempty"`
 }
 
 // Empty reports whether the plan has no moves.
 func (p Plan) Empty() bool { return len(p.Discard)+len(p.Recover) == 0 }
 
-// NewFiles returns the number of inodes that the plan takes.
+// NewFiles returns the number of inodes that the plan takes. Only the end of a truncated file needs a new one.
 func (p Plan) NewFiles() (count int64) {
 	for _, move := range p.Discard {
 		if move.File.First > 0 {
@@ -58,7 +62,7 @@ func (p Plan) NewFiles() (count int64) {
 
 func (t *Trash) planPath() string { return filepath.Join(t.private.Name(), planName) }
 
-// SavePlan makes a plan durable, and the directories that it needs. An empty one has no file.
+// SavePlan makes a plan durable, together with the directories that it needs. An empty plan has no file.
 func (t *Trash) SavePlan(p Plan) error {
 	if p.Empty() {
 		return t.removePlan()

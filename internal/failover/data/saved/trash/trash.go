@@ -16,7 +16,8 @@ import (
 
 const (
 	privateName = "trash"
-	folderName  = ".edgeraft/trash" // which is always excluded
+	// folderName lies below .edgeraft, which replication always excludes.
+	folderName = ".edgeraft/trash"
 	// FileMemory is about the memory that the Trash takes for each File.
 	FileMemory = 64
 )
@@ -24,16 +25,20 @@ const (
 // Amount is some room on a disk.
 type Amount struct{ Bytes, Files int64 }
 
-// Trash is that of one copy of the data. It is not safe for concurrent use.
+// Trash is the trash of one copy of the data. It is not safe for concurrent use.
 type Trash struct {
 	private *os.Root
-	shown   string        // the private directory, as people know it
-	folders *tree.Folders // or nil
-	files   []File        // oldest first
-	taken   map[string]Amount
+	// shown is the path of the private directory as people know it.
+	shown string
+	// folders is nil if the folders cannot be opened.
+	folders *tree.Folders
+	// files has the listed files, oldest first.
+	files []File
+	// taken has the sums of those files by their place.
+	taken map[string]Amount
 }
 
-// Open lists the trash of a private directory, to which dir leads, and of the folders. The caller must call Close.
+// Open lists the trash of the private directory dir, and that of the folders. The caller must call Close.
 func Open(dir, shown string, folders *tree.Folders) (*Trash, error) {
 	private, err := os.OpenRoot(dir)
 	if err != nil {
@@ -142,7 +147,7 @@ func (t *Trash) set(files []File) {
 	}
 }
 
-// Files returns all of them, oldest first. The caller must not change them. t may be nil.
+// Files returns all files, oldest first. The caller must not change the result. t may be nil.
 func (t *Trash) Files() []File {
 	if t == nil {
 		return nil
@@ -159,10 +164,10 @@ func (t *Trash) ByPath() map[uint64][]File {
 	return files
 }
 
-// AnyDisk stands for all disks where a directory names one.
+// AnyDisk stands for all disks, where an argument names a disk by one of its directories.
 const AnyDisk = ""
 
-// placesOn returns those with files on the disk of a directory.
+// placesOn returns the places that have files, and are on the disk of a directory.
 func (t *Trash) placesOn(dir string) []string {
 	return slices.DeleteFunc(slices.Collect(maps.Keys(t.taken)), func(place string) bool {
 		return dir != AnyDisk && tree.MountOf(t.parent(place)) != tree.MountOf(dir)
@@ -178,7 +183,8 @@ func (t *Trash) Taken(dir string) (sum Amount) {
 	return sum
 }
 
-// Trim deletes the oldest files on the disk of a directory, until it has freed an amount or all. spared may be nil.
+// Trim deletes the oldest files on the disk of a directory, until it has freed an amount or none is left. It leaves the
+// files for which spared is true. spared may be nil.
 func (t *Trash) Trim(dir string, wanted Amount, spared func(File) bool) error {
 	places := t.placesOn(dir)
 	return t.delete(func(f File) bool {
@@ -194,7 +200,7 @@ func (t *Trash) Trim(dir string, wanted Amount, spared func(File) bool) error {
 	})
 }
 
-// Expire deletes the files that no state from this number on relies on.
+// Expire deletes the files that no state from this number on can need.
 func (t *Trash) Expire(oldestPoint uint64) error {
 	if len(t.files) == 0 || t.files[0].Point >= oldestPoint {
 		return nil
@@ -202,9 +208,10 @@ func (t *Trash) Expire(oldestPoint uint64) error {
 	return t.delete(func(f File) bool { return f.Point < oldestPoint })
 }
 
-// delete spares the files that an interrupted restore has yet to take out.
+// delete removes the files for which ends is true, except those that an interrupted restore has yet to move back.
 func (t *Trash) delete(ends func(File) bool) (failure error) {
-	plan, _ := t.LoadPlan() // no replay follows a plan that cannot be read
+	// A plan that cannot be read protects nothing, because no replay follows it.
+	plan, _ := t.LoadPlan()
 	owed := map[File]bool{}
 	for _, move := range plan.Recover {
 		owed[move.File] = plan.Stage != Done

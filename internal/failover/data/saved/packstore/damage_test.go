@@ -1,4 +1,4 @@
-package history
+package packstore
 
 import (
 	"bytes"
@@ -32,15 +32,21 @@ func TestFlipCostsOneFileAtMost(t *testing.T) {
 	model.check(err)
 	size := int(model.packs[1])
 	type flip struct {
-		suffix   string
+		name, suffix string
+		// The bit is flipped at this offset, and may cost so many files.
 		at, cost int
 	}
-	flips := []flip{{stateSuffix, 50, 0}, {stateSuffix, tree.BlockSize + 50, 0}, {packSuffix, size - 20, 0}, {packSuffix, size - 1, 0}}
+	flips := []flip{
+		{name: "the first copy of the State", suffix: stateSuffix, at: 50},
+		{name: "the second copy of the State", suffix: stateSuffix, at: tree.BlockSize + 50},
+		{name: "the table", suffix: packSuffix, at: size - 20},
+		{name: "the offset of the table", suffix: packSuffix, at: size - 1},
+	}
 	for _, at := range []int{0, 5, 9, 11, 15, 24, 60, 9000} { // the headers of the frame, of deflate and of a blob, and blocks
-		flips = append(flips, flip{packSuffix, at, 1})
+		flips = append(flips, flip{name: "the first frame", suffix: packSuffix, at: at, cost: 1})
 	}
 	for _, list := range rows[len(rows)-2:] {
-		flips = append(flips, flip{packSuffix, int(list.at) + 20, 0})
+		flips = append(flips, flip{name: "a copy of the list", suffix: packSuffix, at: int(list.at) + 20})
 	}
 	for _, f := range flips {
 		dir := t.TempDir()

@@ -1,4 +1,4 @@
-package history
+package packstore
 
 import (
 	"errors"
@@ -19,10 +19,10 @@ var update = flag.Bool("update", false, "write testdata/format3 anew; a released
 
 type files map[string]string
 
-// shelf is a History with what each of its states must have.
+// shelf is a Store with what each of its states must have.
 type shelf struct {
 	*testing.T
-	*History
+	*Store
 	lender  Lender
 	want    map[uint64]files
 	last    uint64
@@ -44,7 +44,7 @@ func (s *shelf) check(err error) {
 
 func (s *shelf) open(dir string) {
 	var err error
-	s.History, err = Open(dir, func(string) { s.reports++ })
+	s.Store, err = Open(dir, func(string) { s.reports++ })
 	s.check(err)
 }
 
@@ -167,6 +167,7 @@ func TestChangeCostsLittle(t *testing.T) {
 	content["0/db"] = content["0/db"][:5<<20] + "x" + content["0/db"][5<<20+1:]
 	content["0/a"] = "shifts all others"
 	s.save(content, true)
+	// The change costs one block of data, a few compressed pieces of the list, and the two blocks of the State.
 	if cost := s.Usage().Written - before; cost > 4*tree.BlockSize || s.List()[1].Size > 4*tree.BlockSize {
 		t.Errorf("the second state has cost %d bytes: %+v", cost, s.List()[1])
 	}
@@ -184,6 +185,7 @@ func TestCleanFreesWhatItPromises(t *testing.T) {
 		t.Error("a pack that is mostly alive was rewritten without need")
 	}
 	s.clean(0)
+	// The dropped state has 100,000 bytes of its own, which do not compress, and a State of 8 KiB.
 	if freed := before.Bytes - s.Usage().Bytes; min(freed, promised) < 90_000 || max(freed, promised) > 115_000 {
 		t.Errorf("%d bytes were promised, and %d freed", promised, freed)
 	}
@@ -218,6 +220,7 @@ func TestBorrowing(t *testing.T) {
 	s.lender.Index = s.index(present, false)
 	got := s.read(1)
 	s.open(s.dir)
+	// Each of the three files has two blocks. All six count as borrowed, including the one that is lost.
 	if state := s.List()[0]; fmt.Sprint(got) != "[0/appended 0/renamed]" || state.Lacks != "0/changed" || state.Borrowed != 6*tree.BlockSize {
 		t.Errorf("%+v has %q", state, got)
 	}
@@ -244,6 +247,7 @@ func TestLentFileLeavesThePacksWithItsLastClaim(t *testing.T) {
 	defer s.lender.Folders.Close()
 	s.check(os.WriteFile(dir+"/photo", []byte("x"+content["0/photo"][1:]), 0o600)) // so the packs must keep one block
 	s.clean(0)
+	// Of the photo's 400,000 bytes, only the changed block stays, beside the list and the State.
 	if s.expectAll(); s.Usage().Bytes > 30_000 || s.List()[0].Borrowed < 400_000 {
 		t.Errorf("%+v takes %+v", s.List()[0], s.Usage())
 	}

@@ -1,4 +1,4 @@
-package history
+package packstore
 
 import (
 	"encoding/binary"
@@ -19,7 +19,7 @@ func appendHashes(b []byte, hashes []uint64) []byte {
 	return b
 }
 
-// decoder returns zeros beyond the end of its input, and then has an error.
+// decoder reads numbers, hashes and byte strings. Beyond the end of its input it returns zeros, and sets err.
 type decoder struct {
 	rest []byte
 	err  error

@@ -12,7 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
@@ -30,8 +30,8 @@ type Saved struct {
 
 func savedID(number, tag uint64) uint64 { return number*deviceTags + tag }
 
-// History returns the saved states of all devices, oldest first.
-func History(copies []DeviceCopy) (all []Saved) {
+// AllSaved returns the saved states of all devices, oldest first.
+func AllSaved(copies []DeviceCopy) (all []Saved) {
 	for _, c := range copies {
 		for _, p := range c.Points {
 			all = append(all, Saved{ID: savedID(p.Number, c.idTag()), Device: c.Device, DeviceName: c.DeviceName, Point: p})
@@ -102,13 +102,13 @@ func (r *Replica) keepTag(ctx context.Context) {
 
 // OfService reports whether the service has had all of a state.
 func (s Saved) OfService() bool {
-	foreign := []history.Reason{history.Initial, history.OwnData, history.Edited, history.Damaged, history.Imported}
+	foreign := []packstore.Reason{packstore.Initial, packstore.OwnData, packstore.Edited, packstore.Damaged, packstore.Imported}
 	return !s.Partial && s.Lacks == "" && !slices.Contains(foreign, s.Reason)
 }
 
 // SavedAt returns the newest whole state of the service that is not after a time, to the second.
-func SavedAt(history []Saved, at time.Time) (Saved, bool) {
-	for _, s := range slices.Backward(history) {
+func SavedAt(all []Saved, at time.Time) (Saved, bool) {
+	for _, s := range slices.Backward(all) {
 		if !s.Time.Truncate(time.Second).After(at) && s.OfService() {
 			return s, true
 		}

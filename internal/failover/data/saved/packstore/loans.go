@@ -1,4 +1,4 @@
-package history
+package packstore
 
 import (
 	"cmp"
@@ -12,21 +12,23 @@ import (
 )
 
 // A borrowed file may since have been renamed, truncated or removed, in any order. Its blocks keep their numbers
-// through all that. So some ranges of them are in the trash, and the rest is in one file of the folders.
+// through all of that. So some ranges of its blocks are in the trash, and the rest is in one file of the folders.
 
 // maxCandidates limits the files that are tried for having the same content as a borrowed one.
 const maxCandidates = 8
 
-// loan says where the blocks of a file are.
+// loan says where the borrowed blocks of a file are.
 type loan struct {
-	name string // in the folders, or "" for the file's own
-	// Each of whole has all that the file needs of its range. The candidates may have some of that.
+	// name is the file of the folders that has them, or "" for the file at the same path.
+	name string
+	// Each file in whole has all the blocks of its range that are needed. The candidates may have some needed blocks.
 	whole, candidates []trash.File
 }
 
 func (s *Snapshot) loanOf(p string) loan { return *cmp.Or(s.loans[p], &loan{}) }
 
-// SearchTrash lets Trashed answer also for files that need no loan, because the packs have them.
+// SearchTrash looks for files in the trash even if they need no loan, because the packs have them. Trashed then answers
+// for those files too.
 func (s *Snapshot) SearchTrash(ctx context.Context, paths []string) {
 	paths = slices.DeleteFunc(slices.Clone(paths), func(p string) bool { return s.loans[p] != nil })
 	s.nominateByName(paths)
@@ -34,12 +36,13 @@ func (s *Snapshot) SearchTrash(ctx context.Context, paths []string) {
 	s.nominateByContent(ctx, paths, s.samples)
 }
 
-// samples returns the first block of a file, and one of its second half. Few numbers serve all files.
-func (s *Snapshot) samples(p string) (some []need) {
+// samples returns the first block of a file, and a block of its second half. The second number is a power of two, so
+// that few numbers serve all files, and each file of the trash is read at only few places.
+func (s *Snapshot) samples(p string) (some []wantedBlock) {
 	e := s.List.Get(p)
 	for _, n := range []int64{0, 1 << bits.Len64(uint64(tree.Blocks(e.Size)-1)) / 2} {
 		if hash := e.Hashes.At(n); hash != tree.Zero {
-			some = append(some, need{n, e.Size, hash})
+			some = append(some, wantedBlock{n, e.Size, hash})
 		}
 	}
 	return some
@@ -51,7 +54,8 @@ func (s *Snapshot) Trashed(p string) []trash.File {
 	return slices.Concat(l.whole, l.candidates)
 }
 
-// DamagedTrash returns the file of the trash that was to have a block which Read has missed, if that still exists.
+// DamagedTrash returns the file of the trash that should have had a block which Read has missed. If that file still
+// exists and has the right sum in its name, the card has damaged it.
 func (s *Snapshot) DamagedTrash(p string, n int64) (_ trash.File, damaged bool) {
 	e := s.List.Get(p)
 	var block tree.Block
@@ -63,7 +67,7 @@ func (s *Snapshot) DamagedTrash(p string, n int64) (_ trash.File, damaged bool) 
 	return trash.File{}, false
 }
 
-func (s *Snapshot) borrow(p string, want need, b *tree.Block) bool {
+func (s *Snapshot) borrow(p string, want wantedBlock, b *tree.Block) bool {
 	l := s.loanOf(p)
 	has := func(f trash.File) bool { return s.fromTrash(f, want, b) }
 	if slices.ContainsFunc(l.whole, has) {
@@ -73,35 +77,36 @@ func (s *Snapshot) borrow(p string, want need, b *tree.Block) bool {
 }
 
 // needs returns the blocks of a file that are neither stored nor found in the trash.
-func (s *Snapshot) needs(p string) iter.Seq[need] {
-	return func(yield func(need) bool) {
+func (s *Snapshot) needs(p string) iter.Seq[wantedBlock] {
+	return func(yield func(wantedBlock) bool) {
 		e := s.List.Get(p)
 		found := s.loanOf(p).whole
 		for n, hash := range e.Blocks() {
 			if s.Stored(hash) || slices.ContainsFunc(found, func(f trash.File) bool { return f.Covers(n) }) {
 				continue
 			}
-			if !yield(need{n, e.Size, hash}) {
+			if !yield(wantedBlock{n, e.Size, hash}) {
 				return
 			}
 		}
 	}
 }
 
-// outerNeeds returns the first and the last of those.
-func (s *Snapshot) outerNeeds(p string) (outer []need) {
+// outerNeeds returns the first and the last of the blocks that needs returns.
+func (s *Snapshot) outerNeeds(p string) (outer []wantedBlock) {
 	for want := range s.needs(p) {
 		outer = append(outer[:min(len(outer), 1)], want)
 	}
 	return outer
 }
 
-// folderLends reports whether a file of the folders has all that p needs. It reads the blocks for which the lender's
-// index cannot vouch.
+// folderLends reports whether the file name in the folders has all the blocks that p needs. It trusts the lender's
+// index while the file's size and date are unchanged, and otherwise reads the blocks.
 func (s *Snapshot) folderLends(ctx context.Context, p, name string) bool {
 	vouched := new(tree.Entry)
-	if s.lender.Folders.Covers(name) && !s.packs.history.doubted[p] {
-		found, _ := s.lender.Folders.Stat(name) // an error is like no file
+	if s.lender.Folders.Covers(name) && !s.packs.store.mustRead[p] {
+		// A file that cannot be read is treated like a missing one.
+		found, _ := s.lender.Folders.Stat(name)
 		known := s.lender.Index.Get(name).OrEmpty()
 		if found.OrEmpty().Size == known.Size && found.OrEmpty().ModTime == known.ModTime {
 			vouched = known
@@ -119,10 +124,10 @@ func (s *Snapshot) folderLends(ctx context.Context, p, name string) bool {
 	return true
 }
 
-// trashLends reports whether p needs blocks in the range of a file, and finds them all there. It reads them unless the
-// sum vouches for them.
+// trashLends reports whether p needs blocks in the range of a file of the trash, and finds all of them there. It reads
+// the blocks unless the sum in the file's name vouches for them.
 func (s *Snapshot) trashLends(ctx context.Context, p string, f trash.File) (lends bool) {
-	vouched := f.Sum == s.List.Get(p).Hashes.Sum() && !s.packs.history.doubted[p]
+	vouched := f.Sum == s.List.Get(p).Hashes.Sum() && !s.packs.store.mustRead[p]
 	var block tree.Block
 	for want := range s.needs(p) {
 		switch {
@@ -138,22 +143,23 @@ func (s *Snapshot) trashLends(ctx context.Context, p string, f trash.File) (lend
 	return lends
 }
 
-// findLoans returns the files whose blocks it cannot all find. The search that reads the whole trash comes last.
-func (s *Snapshot) findLoans(ctx context.Context, astray []string) []string {
-	if len(astray) == 0 {
+// findLoans searches for the blocks of files that are not at their own paths. It returns the files whose blocks it
+// cannot all find. The search that reads the whole trash comes last, because it is the slowest.
+func (s *Snapshot) findLoans(ctx context.Context, unlocated []string) []string {
+	if len(unlocated) == 0 {
 		return nil
 	}
-	s.nominateByName(astray)
+	s.nominateByName(unlocated)
 	for {
-		astray = slices.DeleteFunc(astray, func(p string) bool { return s.tryCandidates(ctx, p) })
-		astray = s.findRenamed(ctx, astray)
-		if len(astray) == 0 || !s.nominateByContent(ctx, astray, s.outerNeeds) {
-			return astray
+		unlocated = slices.DeleteFunc(unlocated, func(p string) bool { return s.tryCandidates(ctx, p) })
+		unlocated = s.findRenamed(ctx, unlocated)
+		if len(unlocated) == 0 || !s.nominateByContent(ctx, unlocated, s.outerNeeds) {
+			return unlocated
 		}
 	}
 }
 
-// nominate reports whether the candidate is a new one.
+// nominate adds a candidate, and reports whether that candidate is new.
 func (l *loan) nominate(f trash.File) bool {
 	if slices.Contains(l.whole, f) || slices.Contains(l.candidates, f) {
 		return false
@@ -162,10 +168,10 @@ func (l *loan) nominate(f trash.File) bool {
 	return true
 }
 
-// nominateByName finds the files of the trash that have had the same content or the same path.
-func (s *Snapshot) nominateByName(astray []string) {
+// nominateByName makes candidates of the files of the trash whose names show the same content or the same path.
+func (s *Snapshot) nominateByName(unlocated []string) {
 	marked := map[uint64][]trash.File{}
-	for _, p := range astray {
+	for _, p := range unlocated {
 		s.loans[p] = new(loan)
 		marked[s.List.Get(p).Hashes.Sum()] = nil
 		marked[tree.HashText(p)] = nil
@@ -178,26 +184,26 @@ func (s *Snapshot) nominateByName(astray []string) {
 			marked[f.Sum] = append(files, f)
 		}
 	}
-	for _, p := range astray {
+	for _, p := range unlocated {
 		for _, f := range slices.Concat(marked[s.List.Get(p).Hashes.Sum()], marked[tree.HashText(p)]) {
 			s.loans[p].nominate(f)
 		}
 	}
 }
 
-// nominateByContent finds the files that were both renamed and changed on their way to the trash. It reports whether it
-// has found a new candidate.
-func (s *Snapshot) nominateByContent(ctx context.Context, astray []string, probes func(p string) []need) (found bool) {
+// nominateByContent finds the files that were both renamed and changed on their way to the trash, by reading some of
+// their blocks. It reports whether it has found a new candidate.
+func (s *Snapshot) nominateByContent(ctx context.Context, unlocated []string, probes func(p string) []wantedBlock) (found bool) {
 	wanted := map[uint64][]string{}
 	numbers := map[int64]bool{}
-	for _, p := range astray {
+	for _, p := range unlocated {
 		for _, want := range probes(p) {
 			wanted[want.hash] = append(wanted[want.hash], p)
 			numbers[want.n] = true
 		}
 	}
 	var block tree.Block
-	for _, f := range s.strangers() {
+	for _, f := range s.unmatchedTrash() {
 		for n := range numbers {
 			if ctx.Err() != nil || s.trash.Read(f, n, f.Size, &block) != nil {
 				continue
@@ -210,9 +216,11 @@ func (s *Snapshot) nominateByContent(ctx context.Context, astray []string, probe
 	return found
 }
 
-// strangers returns the files that have reached the trash after this state, with a content that it does not have.
-func (s *Snapshot) strangers() (files []trash.File) {
-	if s.Number == 0 { // it is no state of this device
+// unmatchedTrash returns the files that have reached the trash after this state was saved, and whose sums match none of
+// its borrowed files.
+func (s *Snapshot) unmatchedTrash() (files []trash.File) {
+	// The number 0 marks a request of another device, which is no state of this one.
+	if s.Number == 0 {
 		return nil
 	}
 	sums := map[uint64]bool{}
@@ -227,7 +235,7 @@ func (s *Snapshot) strangers() (files []trash.File) {
 	return files
 }
 
-// tryCandidates reports whether the trash and the file's own path have all its blocks.
+// tryCandidates reports whether the candidates in the trash and the file's own path together have all its blocks.
 func (s *Snapshot) tryCandidates(ctx context.Context, p string) bool {
 	l := s.loans[p]
 	for {
@@ -240,16 +248,17 @@ func (s *Snapshot) tryCandidates(ctx context.Context, p string) bool {
 	}
 }
 
-// findRenamed looks for files in the folders by the sum of their blocks, by one of those, and by size and date. It
-// returns the others.
-func (s *Snapshot) findRenamed(ctx context.Context, astray []string) []string {
-	if len(astray) == 0 {
+// findRenamed looks in the folders for files that were renamed: by the sum of their blocks, by their first or last
+// needed block, and by size and date. It returns the files that it has not found.
+func (s *Snapshot) findRenamed(ctx context.Context, unlocated []string) []string {
+	if len(unlocated) == 0 {
 		return nil
 	}
-	outline := func(e *tree.Entry) uint64 { return uint64(e.Size ^ e.ModTime) } // the same with any key
+	// Size and date also find a file in folders whose hashes have another key.
+	outline := func(e *tree.Entry) uint64 { return uint64(e.Size ^ e.ModTime) }
 	marks := map[string][]uint64{}
 	candidates := map[uint64][]string{}
-	for _, p := range astray {
+	for _, p := range unlocated {
 		e := s.List.Get(p)
 		marks[p] = []uint64{e.Hashes.Sum(), outline(e)}
 		for _, want := range s.outerNeeds(p) {
@@ -271,7 +280,7 @@ func (s *Snapshot) findRenamed(ctx context.Context, astray []string) []string {
 			note(hash, name)
 		}
 	}
-	return slices.DeleteFunc(astray, func(p string) bool {
+	return slices.DeleteFunc(unlocated, func(p string) bool {
 		for _, mark := range marks[p] {
 			for _, name := range candidates[mark] {
 				if name != p && s.folderLends(ctx, p, name) {

@@ -10,8 +10,8 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
-// Keepers tells where the data of a service is, from the view of one device that is about to leave it.
-type Keepers struct {
+// DataCopies tells where the data of a service is, from the view of one device that is about to leave it.
+type DataCopies struct {
 	Service string
 	// Own is true if the leaving device has the current data.
 	Own bool
@@ -24,10 +24,10 @@ type Keepers struct {
 	Heirs, Outdated []string
 }
 
-// KeepersOf sorts the members by their copies. leaving is the ID of a device.
-func KeepersOf(s api.Service, set api.DataSet, members []api.Member, leaving string) Keepers {
+// DataCopiesOf sorts the members by their copies. leaving is the ID of a device.
+func DataCopiesOf(s api.Service, set api.DataSet, members []api.Member, leaving string) DataCopies {
 	current := func(device string) bool { return !set.Recovered && slices.Contains(set.Current, device) }
-	k := Keepers{Service: s.Name, Own: current(leaving)}
+	k := DataCopies{Service: s.Name, Own: current(leaving)}
 	for _, m := range members {
 		if m.ID == leaving {
 			continue
@@ -50,27 +50,27 @@ func KeepersOf(s api.Service, set api.DataSet, members []api.Member, leaving str
 }
 
 // Stranded reports whether the service would remain only on devices without its current data.
-func (k Keepers) Stranded() bool { return k.Own && len(k.Heirs) == 0 && len(k.Outdated) > 0 }
+func (k DataCopies) Stranded() bool { return k.Own && len(k.Heirs) == 0 && len(k.Outdated) > 0 }
 
 // Warning describes a Stranded service. leaving is the name of the device.
-func (k Keepers) Warning(leaving string) string {
+func (k DataCopies) Warning(leaving string) string {
 	return fmt.Sprintf("%s has the only current copy of the data of %s. Without it, %[2]s does not start on %[3]s until you accept older data: sudo edgeraft data use %[2]s DEVICE",
 		leaving, k.Service, strings.Join(k.Outdated, " or "))
 }
 
-// Keepers asks the cluster for the copies of a service's data. status is a recent one.
-func (c Cluster) Keepers(ctx context.Context, status api.Status, name, leaving string) (Keepers, error) {
+// DataCopies asks the cluster for the copies of a service's data. status is a recent one.
+func (c Cluster) DataCopies(ctx context.Context, status api.Status, name, leaving string) (DataCopies, error) {
 	set, err := c.Agent.Data(ctx, name, "")
 	if err != nil {
-		return Keepers{}, fmt.Errorf("ask which devices have the data of %s: %w", name, err)
+		return DataCopies{}, fmt.Errorf("ask which devices have the data of %s: %w", name, err)
 	}
 	s, _ := service.Find(status.Services, name)
 	s.Name = name
-	return KeepersOf(s, set, status.Members, leaving), nil
+	return DataCopiesOf(s, set, status.Members, leaving), nil
 }
 
 // StrandedBy returns the services that the removal of a member would leave without their current data.
-func (c Cluster) StrandedBy(ctx context.Context, member string) (stranded []Keepers, err error) {
+func (c Cluster) StrandedBy(ctx context.Context, member string) (stranded []DataCopies, err error) {
 	status, err := c.Agent.Status(ctx)
 	if err != nil {
 		return nil, err
@@ -79,7 +79,7 @@ func (c Cluster) StrandedBy(ctx context.Context, member string) (stranded []Keep
 		if s.Spec != nil && len(s.Spec.Data) == 0 {
 			continue
 		}
-		k, err := c.Keepers(ctx, status, s.Name, member)
+		k, err := c.DataCopies(ctx, status, s.Name, member)
 		if err != nil {
 			return stranded, err
 		}

@@ -1,4 +1,4 @@
-package history
+package packstore
 
 import (
 	"context"
@@ -6,42 +6,44 @@ import (
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
-// cachedFrames is the number of frames that a reader keeps unpacked: about 8 MiB. A database is spread over
-// a pack for each hour, and is read from all of them in turns.
+// cachedFrames is the number of frames that a reader keeps unpacked, which is about 8 MiB. A database is spread over
+// one pack for each hour, and is read from all of them in turns.
 const cachedFrames = 200
 
-// reader reads blobs.
+// reader reads blobs, and caches their frames.
 type reader struct {
-	history *History
-	key     tree.Key
-	frames  map[place][]blob
+	store  *Store
+	key    tree.Key
+	frames map[framePos][]blob
 }
 
-func (h *History) newReader(lineage string) *reader {
-	return &reader{history: h, key: tree.KeyOf(lineage), frames: map[place][]blob{}}
+func (ps *Store) newReader(lineage string) *reader {
+	return &reader{store: ps, key: tree.KeyOf(lineage), frames: map[framePos][]blob{}}
 }
 
-// get returns nil if no sound frame has the blob. The caller checks its hash.
+// get returns a blob, or nil if no intact frame has it. The caller checks its hash.
 func (r *reader) get(hash uint64) (data []byte, err error) {
-	if err := r.history.loadCatalog(); err != nil {
+	if err := r.store.loadCatalog(); err != nil {
 		return nil, err
 	}
-	frame, packed := r.history.catalog.locate(hash)
+	frame, packed := r.store.catalog.locate(hash)
 	if !packed {
 		return nil, nil
 	}
-	if r.frames[frame.place] == nil {
-		for other := range r.frames { // a random one, because the reads go round
+	if r.frames[frame.framePos] == nil {
+		// A random frame is evicted. The reads go round all packs, so the oldest frame would always be the next one
+		// needed.
+		for other := range r.frames {
 			if len(r.frames) < cachedFrames {
 				break
 			}
 			delete(r.frames, other)
 		}
-		if r.frames[frame.place], err = r.history.readBlobs(frame.place); err != nil {
+		if r.frames[frame.framePos], err = r.store.readBlobs(frame.framePos); err != nil {
 			return nil, err
 		}
 	}
-	for _, b := range r.frames[frame.place] {
+	for _, b := range r.frames[frame.framePos] {
 		if b.hash == hash {
 			return b.data, nil
 		}
@@ -49,7 +51,7 @@ func (r *reader) get(hash uint64) (data []byte, err error) {
 	return nil, nil
 }
 
-// piece returns nil if both copies are lost.
+// piece returns a piece, or nil if both of its copies are lost.
 func (r *reader) piece(hash uint64) ([]byte, error) {
 	for _, stored := range []uint64{hash, twinOf(hash)} {
 		data, err := r.get(stored)
@@ -64,11 +66,12 @@ func (r *reader) piece(hash uint64) ([]byte, error) {
 }
 
 // Piece returns a piece of any list, or nil.
-func (h *History) Piece(lineage string, hash uint64) ([]byte, error) {
-	return h.newReader(lineage).piece(hash)
+func (ps *Store) Piece(lineage string, hash uint64) ([]byte, error) {
+	return ps.newReader(lineage).piece(hash)
 }
 
-// visitor gets the records of a list. enter decides whether a piece is read, and piece then gets it, or nil if it is lost.
+// visitor gets the records of a list. enter decides whether a piece is read. piece then gets its bytes, or nil if the
+// piece is lost.
 type visitor struct {
 	enter func(hash uint64) bool
 	piece func(hash uint64, data []byte)
@@ -115,21 +118,26 @@ func (r *reader) walkRecord(ctx context.Context, d *decoder, v visitor) error {
 	return tree.ErrMalformed
 }
 
-// list is what can be read of a list. A file of which a run may be lost has a block with the hash tree.Unknown.
+// list is what can be read of a state's list. A file that may have lost a run has a block with the hash tree.Unknown.
 type list struct {
 	tree.Editor
-	lost []uint64 // pieces
+	// lost has the hashes of the lost pieces.
+	lost []uint64
 
-	history *History
-	shared  *tree.Index // lends the memory of equal entries
-	last    string      // the entry whose runs are being read
-	next    int64       // the block after its last run
-	failure error       // of the last write
+	store *Store
+	// shared is an index whose equal entries are reused, to save memory.
+	shared *tree.Index
+	// last is the entry whose runs are being read.
+	last string
+	// next is the block after the last run of that entry.
+	next int64
+	// failure is the error of the last write.
+	failure error
 }
 
-// readList also replaces the lost copy of each piece whose other one it finds.
+// readList reads a list. If it finds only one copy of a piece, it stores the other copy again.
 func (r *reader) readList(ctx context.Context, root uint64, shared *tree.Index) (*list, error) {
-	l := &list{Editor: tree.Editor{Index: new(tree.Index)}, history: r.history, shared: shared}
+	l := &list{Editor: tree.Editor{Index: new(tree.Index)}, store: r.store, shared: shared}
 	defer l.endEntry()
 	return l, r.walk(ctx, root, visitor{enter: func(uint64) bool { return true }, piece: l.piece, entry: l.entry, run: l.run})
 }
@@ -139,13 +147,15 @@ func (l *list) piece(hash uint64, data []byte) {
 		l.lose(hash)
 		return
 	}
-	twice := l.history.Has(hash) && l.history.Has(twinOf(hash))
-	if !twice && l.failure == nil { // a full card must not prevent an export
-		l.failure = l.history.AddPiece(hash, data)
+	twice := l.store.Has(hash) && l.store.Has(twinOf(hash))
+	// A failed write is not returned, because a full card must not prevent an export.
+	if !twice && l.failure == nil {
+		l.failure = l.store.AddPiece(hash, data)
 	}
 }
 
-// lose keeps a lost run from passing for a hole, which has no run either.
+// lose notes a lost piece. The piece may have had runs of the last file, and a missing run would pass for a hole, so
+// that file gets an unknown block.
 func (l *list) lose(hash uint64) {
 	l.lost = append(l.lost, hash)
 	if l.last == "" {
@@ -164,7 +174,8 @@ func (l *list) entry(put tree.Op) {
 }
 
 func (l *list) run(p string, first int64, hashes []uint64) {
-	if p != l.last { // its entry is lost
+	// The entry of this run is in a lost piece.
+	if p != l.last {
 		return
 	}
 	for i, hash := range hashes {

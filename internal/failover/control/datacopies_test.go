@@ -39,7 +39,7 @@ func TestStranded(t *testing.T) {
 			}
 		}
 		set := api.DataSet{Current: strings.Split(c.current, ""), Holder: c.holder, Recovered: c.recovered}
-		if k := KeepersOf(s, set, members, "a"); k.Stranded() != c.want {
+		if k := DataCopiesOf(s, set, members, "a"); k.Stranded() != c.want {
 			t.Errorf("%s: stranded is %t: %+v", c.name, k.Stranded(), k)
 		}
 	}

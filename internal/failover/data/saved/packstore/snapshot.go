@@ -1,4 +1,4 @@
-package history
+package packstore
 
 import (
 	"context"
@@ -12,62 +12,67 @@ import (
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
-// maxLacksRunes lets the summaries of all states fit into one message.
+// maxLacksRunes limits the name in Summary.Lacks, so that the summaries of all states fit into one message.
 const maxLacksRunes = 60
 
 // UnnamedFiles stands for the files whose piece of the list is lost.
 const UnnamedFiles = "some files, whose names are lost too"
 
-// ErrMissingBlock means that no pack and no lender has a block. A new Snapshot may find it under
-// another name, or else leaves its file out.
+// ErrMissingBlock means that no pack and no lender has a block. A new Snapshot may find the block under another name,
+// or else leaves its file out.
 var ErrMissingBlock = errors.New("a block of the saved state is missing")
 
 // Snapshot reads a saved state. The caller must close it.
 type Snapshot struct {
 	State
+	// List has all files of the state, and Index only those that have all their blocks.
 	List, Index *tree.Index
-	// Incomplete has the files that lack blocks, in order. They are in List, but not in Index.
+	// Incomplete has the sorted paths of the files that lack blocks. They are in List, but not in Index.
 	Incomplete []string
 	// LostPieces has the hashes of the pieces that List lacks.
 	LostPieces []uint64
-	// Worse is true if the state had lacked nothing until this read.
-	Worse bool
+	// NewlyIncomplete means that the state was not known to lack anything before this read.
+	NewlyIncomplete bool
 
 	borrower
 	packs *reader
-	loans map[string]*loan // of the borrowed files that are not at their paths
+	// loans has the borrowed files that are not at their own paths.
+	loans map[string]*loan
 }
 
-// Read opens a state, mends what this device can, and updates what List says about its borrowed and lost blocks.
-func (h *History) Read(ctx context.Context, number uint64, lender Lender) (*Snapshot, error) {
-	at, exists := h.find(number)
+// Read opens a state, and mends what this device can. It also updates what the state's summary says about borrowed and
+// lost blocks.
+func (ps *Store) Read(ctx context.Context, number uint64, lender Lender) (*Snapshot, error) {
+	at, exists := ps.find(number)
 	if !exists {
 		return nil, ErrNoState
 	}
-	before := h.states[at]
-	s, err := h.readMended(ctx, before, lender)
+	before := ps.states[at]
+	s, err := ps.readMended(ctx, before, lender)
 	if err != nil {
 		return nil, err
 	}
-	s.Worse = before.Lacks == "" && s.Lacks != ""
+	s.NewlyIncomplete = before.Lacks == "" && s.Lacks != ""
 	lostBlobs := before.StandsAlone() && !s.StandsAlone()
-	if lostBlobs && len(h.damaged) == 0 { // a pack is gone
-		h.report(number, stateSuffix)
+	// Blobs are missing although no damaged frame is known, so a whole pack is gone.
+	if lostBlobs && len(ps.damaged) == 0 {
+		ps.report(number, stateSuffix)
 	}
-	h.states[at] = s.State
+	ps.states[at] = s.State
 	changed := s.StandsAlone() != before.StandsAlone() || s.Lacks != before.Lacks
-	if changed || h.single[number] {
-		_ = h.writeState(s.State) // a full card must not prevent an export
+	if changed || ps.oneCopy[number] {
+		// The error is ignored, because a full card must not prevent an export.
+		_ = ps.writeState(s.State)
 	}
 	return s, nil
 }
 
-func (h *History) read(ctx context.Context, state State, lender Lender) (*Snapshot, error) {
-	list, err := h.newReader(state.Lineage).readList(ctx, state.Root, lender.Index)
+func (ps *Store) read(ctx context.Context, state State, lender Lender) (*Snapshot, error) {
+	list, err := ps.newReader(state.Lineage).readList(ctx, state.Root, lender.Index)
 	if err != nil {
 		return nil, fmt.Errorf("read the list of a saved state: %w", err)
 	}
-	s, err := h.Resolve(ctx, state, list.Index, lender)
+	s, err := ps.Resolve(ctx, state, list.Index, lender)
 	if err != nil {
 		return nil, err
 	}
@@ -78,20 +83,21 @@ func (h *History) read(ctx context.Context, state State, lender Lender) (*Snapsh
 	return s, nil
 }
 
-// Resolve is Read for a list from elsewhere. It finds out where each block is.
-func (h *History) Resolve(ctx context.Context, state State, index *tree.Index, lender Lender) (*Snapshot, error) {
-	if err := h.loadCatalog(); err != nil {
+// Resolve finds out where each block of an index is. It is like Read for a list that is not in the packs.
+func (ps *Store) Resolve(ctx context.Context, state State, index *tree.Index, lender Lender) (*Snapshot, error) {
+	if err := ps.loadCatalog(); err != nil {
 		return nil, err
 	}
-	_ = h.Flush() // of an import, which notices their absence; only durable blocks may count
+	// Only durable blocks may count. Unflushed blocks belong to an import, which notices if they are lost.
+	_ = ps.Flush()
 	s := &Snapshot{
 		State: state, List: index, Index: index.Clone(), loans: map[string]*loan{},
-		packs: h.newReader(state.Lineage), borrower: newBorrower(lender, state.Lineage),
+		packs: ps.newReader(state.Lineage), borrower: newBorrower(lender, state.Lineage),
 	}
 	defer s.Close()
 	s.Borrowed = 0
 	s.Lacks = ""
-	var astray []string
+	var unlocated []string
 	for p, e := range index.All() {
 		lent := new(tree.Entry)
 		if lender.Lent[p] && state.mayBorrow() {
@@ -101,15 +107,17 @@ func (h *History) Resolve(ctx context.Context, state State, index *tree.Index, l
 		for n, hash := range e.Blocks() {
 			stored := s.Stored(hash)
 			borrows = borrows || !stored
+			// A block of a lent file counts as borrowed even while the packs have it, because the next Clean may free
+			// it.
 			if !stored || hash == lent.Hashes.At(n) {
 				s.Borrowed += tree.BlockSize
 			}
 		}
 		if borrows && !s.folderLends(ctx, p, p) {
-			astray = append(astray, p)
+			unlocated = append(unlocated, p)
 		}
 	}
-	s.Incomplete = s.findLoans(ctx, astray)
+	s.Incomplete = s.findLoans(ctx, unlocated)
 	slices.Sort(s.Incomplete)
 	for _, p := range s.Incomplete {
 		s.Index.Set(p, nil)
@@ -123,7 +131,7 @@ func (h *History) Resolve(ctx context.Context, state State, index *tree.Index, l
 
 // Stored reports whether a block needs no lender.
 func (s *Snapshot) Stored(hash uint64) bool {
-	return s.packs.history.Has(hash) || (s.lender.Older != nil && s.lender.Older.Has(hash))
+	return s.packs.store.Has(hash) || (s.lender.Older != nil && s.lender.Older.Has(hash))
 }
 
 // Lacking returns up to limit of the files that the state has lost, as people know them.
@@ -140,7 +148,7 @@ func (s *Snapshot) Lacking(limit int) (names []string) {
 // Read fills b with block n of a file.
 func (s *Snapshot) Read(p string, n int64, b *tree.Block) error {
 	e := s.List.Get(p)
-	want := need{n, e.Size, e.Hashes.At(n)}
+	want := wantedBlock{n, e.Size, e.Hashes.At(n)}
 	data, err := s.packs.get(want.hash)
 	if err != nil {
 		return err
@@ -152,8 +160,9 @@ func (s *Snapshot) Read(p string, n int64, b *tree.Block) error {
 	if s.borrow(p, want, b) {
 		return nil
 	}
+	// The file had seemed complete, so a lender's hashes were wrong.
 	if s.Index.Get(p) != nil {
-		s.packs.history.doubted[p] = true
+		s.packs.store.mustRead[p] = true
 	}
 	return fmt.Errorf("%s: %w", s.Abs(p), ErrMissingBlock)
 }

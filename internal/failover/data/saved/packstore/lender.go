@@ -1,4 +1,4 @@
-package history
+package packstore
 
 import (
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved/trash"
@@ -7,12 +7,15 @@ import (
 
 // Lender has the blocks that are not in the packs.
 type Lender struct {
-	Folders *tree.Folders // or nil
-	Index   *tree.Index   // as they were last seen
-	// Lent has the files for which the packs have no room. A state that borrows anyway has no claim to a copy of them,
-	// nor to one of the Trash.
-	Lent  map[string]bool
-	Trash *trash.Trash // or nil
+	// Folders is nil if the folders cannot be opened.
+	Folders *tree.Folders
+	// Index describes the folders as they were last seen.
+	Index *tree.Index
+	// Lent has the files for which the packs have no room. The packs may still have some of their blocks, but do not
+	// keep those for a state that may borrow. The same holds for the blocks in the Trash.
+	Lent map[string]bool
+	// Trash may be nil.
+	Trash *trash.Trash
 	// Older has the blocks of a state of an earlier format, or is nil.
 	Older interface {
 		Has(hash uint64) bool
@@ -20,13 +23,13 @@ type Lender struct {
 	}
 }
 
-// need is block n of a file of this size.
-type need struct {
+// wantedBlock names block n of a file with this size, and the hash that the block must have.
+type wantedBlock struct {
 	n, size int64
 	hash    uint64
 }
 
-// borrower reads the blocks of a Lender, and checks them.
+// borrower reads blocks from a Lender, and checks them against their hashes.
 type borrower struct {
 	lender  Lender
 	key     tree.Key
@@ -38,11 +41,11 @@ func newBorrower(lender Lender, lineage string) borrower {
 	return borrower{lender: lender, key: tree.KeyOf(lineage), folders: tree.BlockReader{Folders: lender.Folders}, trash: trash.Reader{Trash: lender.Trash}}
 }
 
-func (r *borrower) fromFolders(name string, want need, b *tree.Block) bool {
+func (r *borrower) fromFolders(name string, want wantedBlock, b *tree.Block) bool {
 	return r.folders.Read(name, want.n, want.size, b) == nil && r.key.Hash(b) == want.hash
 }
 
-func (r *borrower) fromTrash(f trash.File, want need, b *tree.Block) bool {
+func (r *borrower) fromTrash(f trash.File, want wantedBlock, b *tree.Block) bool {
 	return r.trash.Read(f, want.n, want.size, b) == nil && r.key.Hash(b) == want.hash
 }
 
