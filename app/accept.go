@@ -9,22 +9,23 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
-// fairListener limits the open connections of a socket. It accepts each one at once, to learn whose it is: in the
-// kernel's queue, a renewal would stand behind the connections of a program that has too many.
+// fairListener limits the open connections of a socket. It accepts each connection at once, to learn who the caller is.
+// In the kernel's queue, a renewal would wait behind the connections of a program that has too many.
 type fairListener struct {
 	net.Listener
-	socket   *apiSocket
-	buffers  *pool
-	refused  *lastRefusal
-	waiting  chan struct{} // a slot for each connection that waits for a place
-	admitted chan admission
+	socket  *apiSocket
+	buffers *pool
+	refused *lastRefusal
+	// waiting has an element for each accepted connection that waits for a place in socket.connections.
+	waiting  chan struct{}
+	admitted chan acceptResult
 	closed   context.Context
 	cancel   context.CancelFunc
 	tasks    sync.WaitGroup
 }
 
-// admission is a result of Accept.
-type admission struct {
+// acceptResult is what one call of Accept returns.
+type acceptResult struct {
 	conn net.Conn
 	err  error
 }
@@ -32,7 +33,7 @@ type admission struct {
 func (s *Server) newFairListener(inner net.Listener, socket *apiSocket) *fairListener {
 	l := &fairListener{
 		Listener: inner, socket: socket, buffers: s.budget.buffers, refused: &s.refused,
-		waiting: make(chan struct{}, maxWaitingConnections), admitted: make(chan admission),
+		waiting: make(chan struct{}, maxWaitingConnections), admitted: make(chan acceptResult),
 	}
 	l.closed, l.cancel = context.WithCancel(context.Background())
 	l.tasks.Go(l.acceptAll)
@@ -43,7 +44,7 @@ func (l *fairListener) acceptAll() {
 	for l.closed.Err() == nil {
 		conn, err := l.Listener.Accept()
 		if err != nil {
-			l.deliver(admission{err: err})
+			l.deliver(acceptResult{err: err})
 			continue
 		}
 		l.admit(conn)
@@ -56,7 +57,8 @@ func (l *fairListener) admit(conn net.Conn) {
 	switch place := l.socket.connections.tryTake(who, 1); {
 	case place != nil:
 		l.open(conn, place)
-	case l.socket.grant != nil: // all others are of the same caller, so they can stay in the kernel's queue
+	case l.socket.grant != nil:
+		// All connections of a limited socket count as one caller, so the later ones can stay in the kernel's queue.
 		l.awaitPlace(conn, who)
 	case acquire(l.waiting):
 		l.tasks.Go(func() {
@@ -64,7 +66,8 @@ func (l *fairListener) admit(conn net.Conn) {
 			l.awaitPlace(conn, who)
 		})
 	default:
-		_ = conn.Close() // nothing was read or written
+		// Too many connections wait already. Nothing was read or written, so an error of Close does not matter.
+		_ = conn.Close()
 	}
 }
 
@@ -80,7 +83,7 @@ func (l *fairListener) awaitPlace(conn net.Conn, who caller) {
 	l.open(conn, place)
 }
 
-// reportWait keeps a finding alive until ctx ends, because no answer can tell the program why it waits.
+// reportWait shows a long wait in the status until ctx ends, because no answer can tell the program why it waits.
 func (l *fairListener) reportWait(ctx context.Context, who caller) {
 	for clock.Sleep(ctx, callTimeout) {
 		full := fmt.Errorf("%v gets no further connection, because too many are open or have unread answers; close them", who)
@@ -96,10 +99,10 @@ func (l *fairListener) open(conn net.Conn, place *claim) {
 		keepAlive: l.socket.connections.inUse() <= l.socket.keptAlive,
 	}
 	c.sizeBuffer()
-	l.deliver(admission{conn: c})
+	l.deliver(acceptResult{conn: c})
 }
 
-func (l *fairListener) deliver(a admission) {
+func (l *fairListener) deliver(a acceptResult) {
 	select {
 	case l.admitted <- a:
 	case <-l.closed.Done():

@@ -69,6 +69,7 @@ func TestConnectionsOfOneProcessKeepNoOtherOut(t *testing.T) {
 
 func TestIdleConnectionsLeavePlaces(t *testing.T) {
 	s := serve(t, limits{}, historyBytes)
+	// With these places taken, the first connection reaches the limit of keptAlive, and the second exceeds it.
 	s.server.main.connections.tryTake(caller{}, maxRequests-1)
 	for _, closes := range []bool{false, true} {
 		conn := s.dial("GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n")

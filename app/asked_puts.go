@@ -10,11 +10,12 @@ import (
 // maxAskedPuts is the number of keys in each of the two generations of askedPuts.
 const maxAskedPuts = 2048
 
-// askedPuts has, for the keys that this agent was last asked to put, its applied index at that moment. That orders a
-// put and the beginning of a presence on this device, also while there is no leader.
+// askedPuts remembers the keys that this agent was recently asked to put, with the applied index at that moment. The
+// index tells whether a put came before or after the start of a presence on this device, even while there is no leader.
 type askedPuts struct {
-	mu           sync.Mutex
-	newer, older map[[sha256.Size]byte]raft.Index // a hash, because a key may be long
+	mu sync.Mutex
+	// The maps are indexed by a hash, because a key may be long. When newer is full, it replaces older.
+	newer, older map[[sha256.Size]byte]raft.Index
 }
 
 func (a *askedPuts) note(key string, applied raft.Index) {

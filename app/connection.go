@@ -11,24 +11,28 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
-// connection is an accepted connection with its room.
+// connection is an accepted connection, with its claims on the pools of connections and of buffers.
 //
 // The kernel charges the agent for what a caller has not read, even after the agent has closed its end. So only some
-// connections get the usual buffer, and each keeps its room until those bytes are gone.
+// connections get a wide buffer, and each connection keeps its claims until those bytes are gone.
 type connection struct {
 	net.Conn
-	unix      *net.UnixConn // nil for another kind
-	place     *claim
-	buffer    *claim          // nil: the buffer is narrow
-	keepAlive bool            // it may carry several requests
-	serving   context.Context // ends with the listener
-	closing   sync.Once
+	// unix is nil if the connection is not a Unix socket.
+	unix  *net.UnixConn
+	place *claim
+	// buffer is the claim on a wide buffer, or nil if the buffer is narrow.
+	buffer *claim
+	// keepAlive means that the connection may carry several requests.
+	keepAlive bool
+	// serving ends when the listener is closed.
+	serving context.Context
+	closing sync.Once
 }
 
 // connectionKey is the key of the connection in the context of a request.
 type connectionKey struct{}
 
-// connection returns nil if another server has accepted the request.
+// connection returns the connection of the request, or nil if another HTTP server has accepted the request.
 func (req *request) connection() *connection {
 	c, _ := req.r.Context().Value(connectionKey{}).(*connection)
 	return c
@@ -42,7 +46,8 @@ func (req *request) pieceBytes() int {
 	return maxPiece
 }
 
-// sizeBuffer makes the kernel's buffer hold a piece beside the quarter up to which the socket is writable.
+// sizeBuffer sets the size of the kernel's send buffer. Linux calls a socket writable until a quarter of the buffer is
+// used, and the rest must hold one piece.
 func (c *connection) sizeBuffer() {
 	if c.unix == nil {
 		return
@@ -51,7 +56,7 @@ func (c *connection) sizeBuffer() {
 	if c.buffer == nil {
 		size = narrowBuffer
 	}
-	// Linux doubles the number. A failure shows at the first read or write.
+	// Linux doubles the given size. A failure shows at the first read or write.
 	_ = c.unix.SetWriteBuffer(size / 2)
 }
 
@@ -62,14 +67,16 @@ func (c *connection) Close() error {
 			c.release()
 			return
 		}
-		_ = c.unix.CloseRead() // these fail only if the caller has gone
+		// These two calls fail only if the caller has gone.
+		_ = c.unix.CloseRead()
 		_ = c.unix.CloseWrite()
 		go c.linger()
 	})
 	return nil
 }
 
-// linger polls, because a socket that is shut down reports no further events.
+// linger releases the connection once the caller has read everything. It has to poll, because a socket that is shut
+// down reports no further events.
 func (c *connection) linger() {
 	defer c.release()
 	for pause := time.Millisecond; c.unread() > 0; pause = min(2*pause, time.Second) {
@@ -85,7 +92,7 @@ func (c *connection) release() {
 	c.place.free()
 }
 
-// unread returns the bytes that the kernel holds for the caller, or 0 if it does not tell.
+// unread returns the number of bytes that the kernel holds for the caller, or 0 if that number is unknown.
 func (c *connection) unread() (bytes int) {
 	if c.unix == nil {
 		return 0

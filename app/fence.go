@@ -29,7 +29,7 @@ func (g *gateway) fenced(ctx context.Context, req *request, command []byte) ([]b
 	return command, g.needLevel(ctx, lock.LevelQueues)
 }
 
-// heldLock reads the token of the lock or session with this name.
+// heldLock combines the name of a lock or session with the token in the request, and checks both.
 func (req *request) heldLock(name string) (lock.Held, error) {
 	token, given := req.uint("token")
 	switch {

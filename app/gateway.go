@@ -16,7 +16,8 @@ import (
 // commands (idempotency.go, fence.go), admits them within their user's share (shares.go), and raises the level
 // (level.go). It owns the state of admission and the cached ID of the cluster.
 type gateway struct {
-	*Config // a pointer, because the owner of a Server may set its fields after New
+	// Config is a pointer, because the owner of a Server may set its fields after New.
+	*Config
 
 	shares  *shares
 	refused *lastRefusal
@@ -92,7 +93,7 @@ func (g *gateway) commit(ctx context.Context, req *request, command []byte) (env
 		return envelope.Result{}, kv.Result{}, fail(http.StatusInsufficientStorage, api.CodeStateFull,
 			"the key/value state would exceed its limit of %d bytes; nothing was changed; %s", kv.MaxStateBytes, next)
 	case kv.LockLost:
-		held, _ := req.heldLock(req.query["lock"]) // fenced has checked it
+		held, _ := req.heldLock(req.query["lock"]) // fenced has checked the lock and the token
 		return envelope.Result{}, kv.Result{}, lockLost(held)
 	case kv.Malformed:
 		return envelope.Result{}, kv.Result{}, errors.New("this device could not read the command it proposed")
@@ -100,7 +101,7 @@ func (g *gateway) commit(ctx context.Context, req *request, command []byte) (env
 	return applied, result, nil
 }
 
-// submitOwn commits a command of the agent itself, which may be repeated.
+// submitOwn commits a command of the agent itself. The command gets no idempotency key, so it must be safe to repeat.
 func (g *gateway) submitOwn(ctx context.Context, data []byte) (envelope.Result, error) {
 	command, err := envelope.Command("", 0, data)
 	if err != nil {

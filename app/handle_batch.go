@@ -9,16 +9,18 @@ import (
 	"github.com/edgeraft/edgeraft/app/lock"
 )
 
-// indexingNode is a Node that may have readers which tell commands apart by their indexes.
+// indexingNode is a Node that may have readers which tell commands apart by their indexes. The commands of a batch
+// share one index.
 type indexingNode interface {
 	// NeedsIndexPerCommand names such a reader, or returns "".
 	NeedsIndexPerCommand() string
 }
 
-// maxBatchBody is the size of the largest batch in JSON, which takes up to 6 bytes for one.
+// maxBatchBody returns the size of the largest batch in JSON, where an escaped byte takes up to 6 bytes.
 func (s *Server) maxBatchBody() int { return 6*s.MaxValueBytes + 64*api.MaxBatch }
 
-// valuesOf returns the checked values of a batch. It allows one value whatever a single call allows.
+// valuesOf returns the checked values of a batch. A batch of one value has the same size limit as a call without a
+// batch.
 func valuesOf(batch api.Batch, maxValueBytes int) ([][]byte, error) {
 	if len(batch.Values) == 0 {
 		return nil, badRequest(`the batch has no values; give for example {"values":[{"value":"a"},{"value":"b"}]}`)
@@ -52,6 +54,7 @@ func (s *Server) proposeBatch(ctx context.Context, req *request, batch api.Batch
 	if err != nil {
 		return nil, err
 	}
+	// A single command needs neither the format nor the level of batches.
 	if len(commands) == 1 {
 		return s.proposeCommand(ctx, req, commands[0])
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// dataWait slows down a caller without the current data. It is short, because the next call may name
-// another copy.
+// dataWait is how long the refusal of a caller without the current data is delayed. The wait is short, because the
+// caller's next call may name another copy.
 const dataWait = 500 * time.Millisecond
 
 func (s *Server) getData(ctx context.Context, req *request) (any, error) {
@@ -62,7 +62,8 @@ func (s *Server) changeData(ctx context.Context, req *request, change api.DataCh
 	return s.showData(req.name, cluster), err
 }
 
-// awaitData is awaitUnbarred for a caller without the current data.
+// awaitData refuses a caller that lacks the current data. Like awaitUnbarred, it first waits for that to change, and
+// returns the refusal in any case, so that the caller asks again.
 func (s *Server) awaitData(ctx context.Context, r lock.Request) error {
 	err := s.Locks.CheckData(r.Name, r.DataID)
 	if err != nil {

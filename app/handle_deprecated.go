@@ -27,7 +27,7 @@ func (s *Server) demoteMember(ctx context.Context, req *request) (any, error) {
 func (s *Server) changeKeys(ctx context.Context, _ *request, body api.KeyChange) (any, error) {
 	actions := []string{api.KeyRotate, api.KeyAdd, api.KeyReplace, api.KeyDropOld}
 	body.Key = strings.TrimSpace(body.Key)
-	keeper, ok := s.Node.(KeyKeeper)
+	node, ok := s.Node.(KeyKeeper)
 	switch {
 	case !ok:
 		return nil, fail(http.StatusNotFound, api.CodeNotFound, "the invitation of this agent cannot be changed")
@@ -36,11 +36,11 @@ func (s *Server) changeKeys(ctx context.Context, _ *request, body api.KeyChange)
 	case (body.Key != "") != (body.Action == api.KeyAdd || body.Action == api.KeyReplace):
 		return nil, badRequest("give a key with the actions %s and %s, and with no other", api.KeyAdd, api.KeyReplace)
 	}
-	return keeper.ChangeKeys(ctx, body)
+	return node.ChangeKeys(ctx, body)
 }
 
-// unlessRepeated returns the error of a change of members, or nil if the request has an idempotency key
-// and the members are already as it wants them.
+// unlessRepeated returns the error of a change of members, or nil if the request has an idempotency key and the change
+// is already in effect.
 func (s *Server) unlessRepeated(ctx context.Context, req *request, change raft.Change, err error) error {
 	if req.key == "" || !errors.Is(err, raft.ErrBadChange) || s.Node.Barrier(ctx) != nil {
 		return err
@@ -55,7 +55,7 @@ func (s *Server) unlessRepeated(ctx context.Context, req *request, change raft.C
 	done := false
 	switch change.Kind {
 	case raft.AddLearner:
-		done = role != "" // it may have been promoted since
+		done = role != "" // the learner may have been promoted since
 	case raft.Remove:
 		done = role == ""
 	case raft.Promote:

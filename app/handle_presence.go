@@ -8,9 +8,12 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// putNewest serves a put with ?as_of=N, whose body is what the caller knew at index N. It ties the key to the caller's
-// lock, and a value that was put after N wins over the body. It reveals no value, so it needs no right to read.
-// A caller that began without a leader learns N late, so ?began= names this device's applied index at its beginning.
+// putNewest serves a put with ?as_of=N, whose body is the value that the caller knew at index N. It ties the key to the
+// caller's lock, and a value that was put after N wins over the body. The call reveals no value, so it needs no right
+// to read.
+//
+// A caller that has started without a leader learns N late. It also sends ?began=, which is this device's applied index
+// at the caller's start.
 func (s *Server) putNewest(ctx context.Context, req *request, asOf uint64) (any, error) {
 	began, given := req.uint("began")
 	if !given {
@@ -24,6 +27,7 @@ func (s *Server) putNewest(ctx context.Context, req *request, asOf uint64) (any,
 			return nil, readFailure(err)
 		}
 		value, index := s.newestValue(req.name, req.body, asOf, raft.Index(began))
+		// The put compares the index of the key. Otherwise it could overwrite a value that was put after the lookup.
 		answer, err := s.changeKey(ctx, req, func(*uint64) ([]byte, error) { return kv.PutTTL(req.name, value, 0, &index) })
 		if err == nil || failureOf(err).Code != api.CodeCompareFailed {
 			return answer, err
@@ -45,8 +49,8 @@ func (req *request) checkAsOf() error {
 	return req.invalid
 }
 
-// newestValue returns the last value that a key was given after an index, or else the known one. index is that of
-// the key's last change, or 0 if it is missing.
+// newestValue returns the last value that a key was given after the index asOf, or else known. index is the key's last
+// change, or 0 if the key is missing.
 func (s *Server) newestValue(key string, known []byte, asOf uint64, began raft.Index) (value []byte, index uint64) {
 	it, exists := s.Store.Lookup(key)
 	switch {
@@ -58,12 +62,14 @@ func (s *Server) newestValue(key string, known []byte, asOf uint64, began raft.I
 	return known, uint64(it.Index)
 }
 
-// lastPut returns the value of the newest put of a key after an index, or otherwise if the History has none.
+// lastPut returns the value of the newest put of a key after an index. If the History has no such put, the result is
+// the argument otherwise.
 func (h *History) lastPut(key string, after uint64, otherwise []byte) []byte {
 	value := otherwise
 	for end := h.newest(); after < end; {
 		b, err := h.read(after + 1)
 		if err != nil {
+			// The History has dropped these changes, so the search goes on with the oldest change that is left.
 			after = failureOf(err).ResumeFrom - 1
 			continue
 		}

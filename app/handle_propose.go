@@ -38,6 +38,7 @@ func (s *Server) proposeCommand(ctx context.Context, req *request, command []byt
 	if json.Valid(applied.Data) && utf8.Valid(applied.Data) { // json.Valid allows any bytes in a string
 		answer.Result = applied.Data
 	}
+	// A long result is encoded within the memory budget.
 	if len(applied.Data) > maxShortPart {
 		return lazy(func() (any, error) { return answer, nil }), nil
 	}

@@ -33,6 +33,7 @@ func (s *Server) untilStop(ctx context.Context) (context.Context, context.Cancel
 // awaitLocks waits until the state of the locks fulfils a condition, or the call ends.
 func (s *Server) awaitLocks(ctx context.Context, fulfilled func() bool) {
 	for {
+		// The channel is fetched before the check, so that no change between the two is missed.
 		changed := s.Locks.State().Changed()
 		if fulfilled() {
 			return
@@ -113,7 +114,8 @@ func (s *Server) barred(name string) error {
 	return nil
 }
 
-// awaitUnbarred makes a barred caller wait like one whose lock is held, and then ask again.
+// awaitUnbarred makes a barred caller wait as if the lock were held. It returns the refusal even if the bar has ended
+// meanwhile, so that the caller asks again.
 func (s *Server) awaitUnbarred(ctx context.Context, name string, wait time.Duration) error {
 	err := s.barred(name)
 	if err != nil {
@@ -148,7 +150,8 @@ func (s *Server) unpinLock(ctx context.Context, req *request) (any, error) {
 	return s.showLock(s.Locks.State().Lock(req.name)), err
 }
 
-// needServiceLevel keeps pins out of a cluster that never had a service, whose members may not know them.
+// needServiceLevel refuses a pin in a cluster that has never had a service, because its members may not know the
+// commands for pins.
 func (s *Server) needServiceLevel(ctx context.Context, name string) error {
 	if err := s.Node.Barrier(ctx); err != nil {
 		return readFailure(err)
@@ -159,8 +162,8 @@ func (s *Server) needServiceLevel(ctx context.Context, name string) error {
 	return nil
 }
 
-// reportProgram holds the call until the lock changes. So the wrapper hears of a move at once, and the
-// agent notices when the wrapper dies.
+// reportProgram stores the report of a wrapper, and holds the call until the lock changes. So the wrapper hears of a
+// move at once, and the agent notices when the wrapper dies.
 func (s *Server) reportProgram(ctx context.Context, req *request, report api.ProgramReport) (any, error) {
 	wrapper, _ := req.uint("wrapper")
 	seq, _ := req.uint("seq")
@@ -220,7 +223,7 @@ func (s *Server) streamArrivals(ctx context.Context, req *request) (any, error) 
 	ctx, cancel := s.untilStop(ctx)
 	defer cancel()
 	req.w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	// It fails only if the caller has disconnected.
+	// Arrivals fails only if the caller has disconnected.
 	_ = relay.Arrivals(ctx, req.name, func(topics []string) error {
 		for _, topic := range topics {
 			if err := req.write([]byte(topic + "\n")); err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// sendStatus sends what encode makes of the status that the request may see.
+// sendStatus passes the part of the status that the request may see to encode, and sends the result.
 func (s *Server) sendStatus(req *request, contentType string, encode func(*output, api.Status) error) error {
 	ctx, cancel := context.WithTimeout(req.r.Context(), statusTimeout)
 	defer cancel()

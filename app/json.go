@@ -13,10 +13,12 @@ import (
 	"github.com/edgeraft/edgeraft/app/kv"
 )
 
-// maxJSONValues is more than the largest transaction has. A value of two bytes can take 100 when it is decoded.
+// maxJSONValues limits the values in a body, and is more than the largest transaction has. A limit in bytes is not
+// enough, because a value of 2 bytes can take 100 bytes once it is decoded.
 const maxJSONValues = 4096
 
-// decode is json within limits. A long body waits for a turn, like an answer.
+// decode reads the JSON body into v. A long body waits for a turn, like an answer, and may have only maxJSONValues
+// values.
 func (req *request) decode(ctx context.Context, v any) error {
 	if len(req.body) <= maxShortPart {
 		return req.json(v)
@@ -33,7 +35,7 @@ func (req *request) decode(ctx context.Context, v any) error {
 	return req.json(v)
 }
 
-// countCommas leaves out those in strings.
+// countCommas counts the commas of a JSON text that are outside of strings.
 func countCommas(text []byte) (n int) {
 	inString := false
 	for i := 0; i < len(text); i++ {
@@ -69,7 +71,8 @@ func jsonProblem(err error) string {
 			want = "a string in base64"
 		}
 	}
-	field := mismatch.Field[strings.LastIndex(mismatch.Field, ".")+1:] // the path names embedded structs
+	// Only the last element of the path is shown, because the path also names embedded Go structs.
+	field := mismatch.Field[strings.LastIndex(mismatch.Field, ".")+1:]
 	return fmt.Sprintf("%s must be %s (found: %s)", cmp.Or(field, "it"), want, mismatch.Value)
 }
 

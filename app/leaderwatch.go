@@ -18,12 +18,15 @@ const (
 
 // leaderNews tells a stream whether the state of this device is current.
 type leaderNews struct {
-	confirmed bool  // a linearizable read has just ended; otherwise the device hears no leader
-	err       error // no leader will ever answer
+	// confirmed means that a linearizable read has just ended. If confirmed is false and err is nil, the device hears
+	// no leader.
+	confirmed bool
+	// err is set if no leader will ever answer.
+	err error
 }
 
-// watchLeader reports when a leader has confirmed the state, when the device has lost its leader, and
-// so on in turn, until ctx ends. While a leader is heard it sends nothing over the network.
+// watchLeader reports in turn that a leader has confirmed the state and that the device has lost its leader, until ctx
+// ends. Between a confirmation and the next loss it sends nothing over the network.
 func (g *gateway) watchLeader(ctx context.Context) <-chan leaderNews {
 	news := make(chan leaderNews)
 	tell := func(n leaderNews) bool {
@@ -55,19 +58,20 @@ func (g *gateway) watchLeader(ctx context.Context) <-chan leaderNews {
 	return news
 }
 
-// hearsNoLeader is also true from the start of the agent until it has heard one.
+// hearsNoLeader reports whether no leader has been heard for LeaderSilence, or none since the agent started.
 func (g *gateway) hearsNoLeader() bool {
 	ago, heard := g.Node.LeaderContact()
 	return !heard || ago >= g.LeaderSilence
 }
 
+// confirm waits for a linearizable read, for a limited time.
 func (g *gateway) confirm(ctx context.Context) error {
 	// A device that is catching up needs longer for a read than it takes to notice a lost leader.
-	patience := g.LeaderSilence
+	timeout := g.LeaderSilence
 	if !g.hearsNoLeader() {
-		patience = max(patience, callTimeout)
+		timeout = max(timeout, callTimeout)
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return g.Node.Barrier(ctx)
 }

@@ -15,26 +15,28 @@ import (
 // levelRetry is the longest pause after a member was too old for a level, or was off.
 const levelRetry = time.Minute
 
-// returnPoll is the pause between two looks for an absent member. Jobs in the outbox may wait for its return.
+// returnPoll is the pause between two checks for an absent member. It is short, because jobs in the outbox may wait for
+// that member.
 const returnPoll = 2 * time.Second
 
 // leveledNode is a Node that knows the versions of the members.
 type leveledNode interface {
 	// UseLevel raises the level of the cluster, or returns ErrUpgradeNeeded.
 	UseLevel(ctx context.Context, level int) error
-	// UseLevelOfRestore does so for the backup that is staged.
+	// UseLevelOfRestore raises the level to what the staged backup needs.
 	UseLevelOfRestore(ctx context.Context) error
 }
 
 // useLevel returns nil once commands of this level may be proposed.
 func (g *gateway) useLevel(ctx context.Context, level int) error {
 	if node, ok := g.Node.(leveledNode); ok {
-		return readFailure(node.UseLevel(ctx, level)) // the caller's own change has not begun
+		// A failure counts as a failed read, because the caller's own change has not been proposed yet.
+		return readFailure(node.UseLevel(ctx, level))
 	}
 	return fmt.Errorf("%w: this agent cannot ask the members for their versions", ErrUpgradeNeeded)
 }
 
-// needLevel is useLevel for a call that fails without the level.
+// needLevel calls useLevel for a request that fails without the level, and shows such a refusal in the status.
 func (g *gateway) needLevel(ctx context.Context, level int) error {
 	err := g.useLevel(ctx, level)
 	if err == nil || errors.Is(err, ErrUpgradeNeeded) {
@@ -43,13 +45,15 @@ func (g *gateway) needLevel(ctx context.Context, level int) error {
 	return err
 }
 
-// keepCommandsOnDemand has snapshots include the newest commands, once a program has read commands. Earlier releases
-// cannot read such snapshots, so a cluster without such a program stays free to go back.
+// keepCommandsOnDemand makes snapshots include the newest commands, once a program has read commands. Earlier releases
+// cannot read such snapshots, so the level is not raised before: a cluster without such a program can still be
+// downgraded.
 func (s *Server) keepCommandsOnDemand(ctx context.Context) {
 	s.cluster.raiseOnDemand(ctx, lock.LevelQueues, s.commandsRead, func() {})
 }
 
-// raiseOnDemand tries to raise the level from the first demand on, and calls tried after each try.
+// raiseOnDemand waits for demand, and then tries to raise the level until it succeeds or ctx ends. It calls tried after
+// each try.
 func (g *gateway) raiseOnDemand(ctx context.Context, level int, demand <-chan struct{}, tried func()) {
 	select {
 	case <-demand:
@@ -57,7 +61,9 @@ func (g *gateway) raiseOnDemand(ctx context.Context, level int, demand <-chan st
 		return
 	}
 	for {
-		wasShort := g.lacksMember(ctx)
+		// The members are checked before the try, so that a member that returns during the try also cuts the pause
+		// short.
+		memberWasAbsent := g.lacksMember(ctx)
 		try, cancel := context.WithTimeout(ctx, callTimeout)
 		err := g.useLevel(try, level)
 		cancel()
@@ -70,20 +76,20 @@ func (g *gateway) raiseOnDemand(ctx context.Context, level int, demand <-chan st
 		if errors.Is(err, ErrUpgradeNeeded) {
 			wait = levelRetry
 		}
-		if !g.pauseUntilReturn(ctx, wait, wasShort) {
+		if !g.pauseUntilReturn(ctx, wait, memberWasAbsent) {
 			return
 		}
 	}
 }
 
-// pauseUntilReturn ends early when the last absent member is back. It returns false if ctx has ended.
-func (g *gateway) pauseUntilReturn(ctx context.Context, wait time.Duration, wasShort bool) bool {
+// pauseUntilReturn sleeps for wait, or until the last absent member is back. It returns false if ctx has ended.
+func (g *gateway) pauseUntilReturn(ctx context.Context, wait time.Duration, memberWasAbsent bool) bool {
 	for ; wait > 0; wait -= returnPoll {
-		isShort := g.lacksMember(ctx)
-		if wasShort && !isShort {
+		memberIsAbsent := g.lacksMember(ctx)
+		if memberWasAbsent && !memberIsAbsent {
 			break
 		}
-		wasShort = isShort
+		memberWasAbsent = memberIsAbsent
 		if !clock.Sleep(ctx, min(wait, returnPoll)) {
 			return false
 		}
@@ -91,7 +97,7 @@ func (g *gateway) pauseUntilReturn(ctx context.Context, wait time.Duration, wasS
 	return true
 }
 
-// lacksMember goes by what this device has heard, and sends nothing.
+// lacksMember reports whether a member may be absent. It uses only what this device has heard, and sends nothing.
 func (g *gateway) lacksMember(ctx context.Context) bool {
 	status, err := g.Node.Status(ctx)
 	return err != nil || slices.ContainsFunc(status.Members, func(m api.Member) bool { return m.State != api.MemberAlive })

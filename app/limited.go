@@ -15,8 +15,8 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
-// The limits of one limited socket. They act like those in limits.go, and take nothing from them. A body that
-// exceeds its limit is served alone.
+// These are the limits of one limited socket. They work like the limits of the main socket in limits.go, and come on
+// top of them. A body that exceeds its limit is served alone.
 const (
 	// limitedSlots is the size of each lane. All grants together have half as many requests as the main socket.
 	limitedSlots = maxRequests / 2 / access.MaxGrants
@@ -26,9 +26,8 @@ const (
 	limitedUploadBytes = 512 << 10
 )
 
-// ServeLimited answers the requests on l that a grant allows, whoever sends them. It runs beside Serve, and
-// ends with it in the same orderly way. The end of ctx revokes the grant: l and all its connections are
-// closed at once.
+// ServeLimited answers the requests on l that a grant allows, whoever sends them. It runs beside Serve, and shuts down
+// as gracefully when Serve does. The end of ctx revokes the grant: l and all its connections are closed at once.
 func (s *Server) ServeLimited(ctx context.Context, l net.Listener, grant access.Grant) error {
 	base, abandon := context.WithCancel(context.WithoutCancel(ctx))
 	defer abandon()
@@ -62,7 +61,8 @@ func ListenLimited(path string) (net.Listener, error) {
 	return l, nil
 }
 
-// openToAll follows no link, because root in a container that mounts the directory can replace the socket by one.
+// openToAll gives a socket the mode 0666. It follows no symbolic link, because root in a container that mounts the
+// directory can replace the socket with a link.
 func openToAll(path string) error {
 	f, err := os.OpenFile(path, unix.O_PATH|unix.O_NOFOLLOW, 0)
 	if err != nil {

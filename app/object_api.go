@@ -102,7 +102,8 @@ func (req *request) version() int {
 	return int(n)
 }
 
-// open writes only if that changes something, so that the start of a program spares the cards.
+// open creates an object, or raises its version. It writes only if that changes something, so that the start of a
+// program does not wear the cards.
 func (a *objectAPI) open(ctx context.Context, req *request) (any, error) {
 	version := max(req.version(), 1)
 	encoding := req.text("encoding")
@@ -115,7 +116,9 @@ func (a *objectAPI) open(ctx context.Context, req *request) (any, error) {
 	if err := a.cluster.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
-	a.storeHeld(ctx, req.name) // the program may have other code than the one that has just ended
+	// The held states are stored first. This program may have other code than the program that has just ended, and
+	// should not have to replay its commands.
+	a.storeHeld(ctx, req.name)
 	switch o, _, _ := a.Objects.State.Get(req.name); {
 	case !o.Admits(encoding):
 		return nil, a.refusal(req.name, object.WrongEncoding)
@@ -177,7 +180,8 @@ func (a *objectAPI) delete(ctx context.Context, req *request) (any, error) {
 	return map[string]uint64{"index": deleted.Index}, nil
 }
 
-// changeExisting proposes nothing without the object, because members may then lack the level.
+// changeExisting commits a command for an object that exists. Without the object it proposes nothing, because the
+// members may then lack the level for such commands.
 func (a *objectAPI) changeExisting(ctx context.Context, req *request, command []byte) (api.Appended, error) {
 	if _, err := a.find(ctx, req.name, anyAge); err != nil {
 		return api.Appended{}, err
@@ -192,7 +196,8 @@ func (a *objectAPI) changeExisting(ctx context.Context, req *request, command []
 
 func anyAge(object.Object) bool { return true }
 
-// find returns an object. It asks the leader first if this device has none that is recent enough.
+// find returns an object. It asks the leader first if this device lacks the object, or if recent rejects the local
+// copy.
 func (a *objectAPI) find(ctx context.Context, name string, recent func(object.Object) bool) (object.Object, error) {
 	if o, ok, _ := a.Objects.State.Get(name); ok && recent(o) {
 		return o, nil
@@ -236,7 +241,7 @@ func (a *objectAPI) change(ctx context.Context, name string, command []byte, sub
 	return r, uint64(applied.Index), a.refusal(name, r.Outcome)
 }
 
-// refusal returns the error for an outcome, or nil if it is no refusal.
+// refusal returns the error for an outcome, or nil if the outcome is not a refusal.
 func (a *objectAPI) refusal(name string, outcome object.Outcome) error {
 	switch outcome {
 	case object.Absent:

@@ -11,23 +11,24 @@ import (
 	"github.com/edgeraft/edgeraft/app/object"
 )
 
-// A checkpoint deletes the commands that it covers, and with them the outcomes that Python programs have recorded. A program
-// that replays commands may have come to other ones. So the programs that know the outcomes leave a hidden key for each
-// checkpoint that agrees with them, and a checkpoint without one has escaped their check.
+// A checkpoint deletes the commands that it covers, and with them the outcomes that Python programs have recorded. A
+// program that replays the commands may have reached other outcomes. So the programs that know the recorded outcomes
+// leave a hidden key for each checkpoint that agrees with them. A checkpoint without such a key has not been checked.
 
-// maxChecked is the number of such keys of one object, beside that of its present checkpoint.
+// maxChecked limits these keys for one object. The key of the present checkpoint does not count.
 const maxChecked = 32
 
-// checkedPrefix lies below writersPrefix, which agents of release 0.5 delete with the object.
+// checkedPrefix begins the keys of an object's checked checkpoints. It lies below writersPrefix, so that agents of
+// release 0.5 also delete these keys with the object.
 func checkedPrefix(name string) string { return writersPrefix(name) + "checked/" }
 
-// checkedKey sorts by the number.
+// checkedKey returns the key for a checked checkpoint. The number is padded, so that the keys sort by it.
 func checkedKey(name string, number uint64, sum []byte) string {
 	return fmt.Sprintf("%s%020d/%x", checkedPrefix(name), number, sum)
 }
 
-// noteChecked records a checkpoint, which need not be stored yet. A body is the reason to report if the present checkpoint
-// has escaped the check. The report comes first, because the new record may hide that.
+// noteChecked records that a checkpoint was checked. The checkpoint need not be stored yet. The body, if any, is the
+// reason to report if the present checkpoint has missed the check.
 func (a *objectAPI) noteChecked(ctx context.Context, req *request) (any, error) {
 	sum, err := hex.DecodeString(req.text("sha256"))
 	if err != nil || len(sum) != sha256.Size {
@@ -41,7 +42,8 @@ func (a *objectAPI) noteChecked(ctx context.Context, req *request) (any, error) 
 	for _, item := range a.Store.List(kv.ListQuery{Prefix: checkedPrefix(o.Name)}).Items {
 		keys = append(keys, item.Key)
 	}
-	if len(req.body) > 0 && hasEscaped(&o, keys) {
+	// The report comes first, because the new key may hide that the check was missed.
+	if len(req.body) > 0 && missedCheck(&o, keys) {
 		if _, err := a.reportUnsure(ctx, req); err != nil {
 			return nil, err
 		}
@@ -58,12 +60,14 @@ func presentCheck(o *object.Object) string {
 	return checkedKey(o.Name, o.Checkpoint.Number, o.Checkpoint.Sum[:])
 }
 
-// hasEscaped is false for an object without keys, because no program has recorded an outcome there.
-func hasEscaped(o *object.Object, keys []string) bool {
+// missedCheck reports whether the present checkpoint lacks its key. An object without any such keys needs no check,
+// because no program has recorded an outcome for it.
+func missedCheck(o *object.Object, keys []string) bool {
 	return len(keys) > 0 && o.Checkpoint.Number > 0 && !slices.Contains(keys, presentCheck(o))
 }
 
-// outdatedChecks returns the keys that make room for a new one.
+// outdatedChecks returns the oldest keys, which must be deleted to make room for a new key. The deletions and the put
+// must fit into one transaction.
 func outdatedChecks(o *object.Object, keys []string) []string {
 	others := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return key == presentCheck(o) })
 	return others[:min(max(len(others)-maxChecked+1, 0), kv.MaxSteps-1)]

@@ -9,9 +9,9 @@ import (
 	"github.com/edgeraft/edgeraft/app/object"
 )
 
-// uploadPatience is how long a checkpoint waits for another one that is being sent. Then it helps with
-// the pieces, or is offered again.
-const uploadPatience = 2 * time.Second
+// otherUploadWait is how long an upload waits while another checkpoint is being sent. After that time it helps with the
+// pieces if the checkpoint is the same, and otherwise offers its own checkpoint again.
+const otherUploadWait = 2 * time.Second
 
 // findPosition returns an object, and the position in it that a request names.
 func (a *objectAPI) findPosition(ctx context.Context, req *request) (o object.Object, at object.Position, err error) {
@@ -35,7 +35,7 @@ func (a *objectAPI) findPosition(ctx context.Context, req *request) (o object.Ob
 	return o, at, err
 }
 
-// holdSeal leaves a command to storeHeld.
+// holdSeal holds the body as a command, which storeHeld appends to the object later.
 func (a *objectAPI) holdSeal(ctx context.Context, req *request) (any, error) {
 	o, at, err := a.findPosition(ctx, req)
 	if err != nil {
@@ -45,8 +45,8 @@ func (a *objectAPI) holdSeal(ctx context.Context, req *request) (any, error) {
 	return a.show(ctx, o.Name)
 }
 
-// storeCheckpoint returns when the cluster has this checkpoint or a later one. With later=true it returns at
-// once, and leaves the rest to storeHeld.
+// storeCheckpoint returns when the cluster has this checkpoint or a later one. With later=true it returns at once, and
+// storeHeld stores the checkpoint.
 func (a *objectAPI) storeCheckpoint(ctx context.Context, req *request) (any, error) {
 	later := req.flag("later")
 	o, at, err := a.findPosition(ctx, req)
@@ -55,7 +55,7 @@ func (a *objectAPI) storeCheckpoint(ctx context.Context, req *request) (any, err
 		return nil, err
 	case later && len(req.body) > api.SmallStateBytes:
 		return nil, bodyTooLarge(api.SmallStateBytes)
-	case at.Number < o.Checkpoint.Number:
+	case at.Number < o.Checkpoint.Number: // the cluster has a later checkpoint
 	case later:
 		a.held.hold(&heldState{heldKey{name: o.Name}, heldCheckpoint, at, o.Born, req.body, req.process()}, time.Now())
 	default:
@@ -66,7 +66,8 @@ func (a *objectAPI) storeCheckpoint(ctx context.Context, req *request) (any, err
 		defer context.AfterFunc(req.stopping, cancel)()
 		if err := a.uploadCheckpoint(uploading, o.Name, at.Number, upload, a.submitterFor(req)); err != nil {
 			if failureOf(err).Code == api.CodeStateDiffers {
-				a.held.drop(o.Name, req.process()) // it has grown from the state that differs
+				// The process's held states have grown from the state that differs, so they must not be stored either.
+				a.held.drop(o.Name, req.process())
 			}
 			return nil, err
 		}
@@ -82,7 +83,8 @@ func (a *objectAPI) uploadCheckpoint(ctx context.Context, name string, number ui
 		if r.Outcome != object.Busy && r.Outcome != object.Underway {
 			continue
 		}
-		// After Underway the sums are compared already.
+		// Underway means that the other upload has the same checksum, so its success is enough. After Busy the
+		// checkpoint is offered again, so that the cluster compares the checksums.
 		if a.awaitCheckpoint(ctx, name, number, r.Outcome) && r.Outcome == object.Underway {
 			break
 		}
@@ -90,9 +92,10 @@ func (a *objectAPI) uploadCheckpoint(ctx context.Context, name string, number ui
 	return nil
 }
 
-// awaitCheckpoint waits while another checkpoint is being sent, and reports whether the number is covered.
+// awaitCheckpoint waits while another checkpoint is being sent. It reports whether the stored checkpoint covers the
+// command with this number.
 func (a *objectAPI) awaitCheckpoint(ctx context.Context, name string, number uint64, after object.Outcome) bool {
-	ctx, cancel := context.WithTimeout(ctx, uploadPatience)
+	ctx, cancel := context.WithTimeout(ctx, otherUploadWait)
 	defer cancel()
 	for {
 		o, _, changed := a.Objects.State.Get(name)

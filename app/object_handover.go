@@ -20,8 +20,8 @@ func (req *request) build() string {
 	return build
 }
 
-// handOver leaves a state or a seal to storeHeld. It waits for the cluster only if that lacks the record of a
-// running writer, or with now=true.
+// handOver holds a state or a seal, which storeHeld stores later. The call waits for the cluster only if the record of
+// a running writer must be written, or with now=true.
 func (a *objectAPI) handOver(ctx context.Context, req *request) (any, error) {
 	key := heldKey{req.name, req.build()}
 	first := req.flag("first")
@@ -45,9 +45,11 @@ func (a *objectAPI) handOver(ctx context.Context, req *request) (any, error) {
 	if a.held.isClosed() {
 		return nil, errHandoverClosed()
 	}
+	// The record must say "running" before the caller sends a command. Otherwise a power cut could lose an outcome
+	// without a trace.
 	if first || !a.writer(key).Running {
 		if err := a.beginWriter(ctx, &o, state, first); err != nil {
-			return nil, readFailure(err) // the caller's command is not sent yet
+			return nil, readFailure(err) // the caller's command has not been sent yet
 		}
 	}
 	if (has == api.HasState || has == api.HasSeal) && at.Number > o.Checkpoint.Number {
@@ -66,7 +68,7 @@ func errHandoverClosed() error {
 	return fail(http.StatusServiceUnavailable, api.CodeStopping, "the agent stops; hand the state over when it runs again").retryAfter(retryNoLeaderMS)
 }
 
-// listWriters reads the records before the object, so that no seal is ahead of the commands.
+// listWriters answers with an object and the records of its writers.
 func (a *objectAPI) listWriters(ctx context.Context, req *request) (any, error) {
 	if err := a.cluster.prepareRead(ctx, req); err != nil {
 		return nil, err
@@ -76,6 +78,7 @@ func (a *objectAPI) listWriters(ctx context.Context, req *request) (any, error) 
 		return nil, err
 	}
 	return lazy(func() (any, error) {
+		// The records are read before the object, so that no seal is ahead of the object's commands.
 		writers := a.writers(req.name)
 		o, ok, _ := a.Objects.State.Get(req.name)
 		if !ok {
@@ -85,7 +88,7 @@ func (a *objectAPI) listWriters(ctx context.Context, req *request) (any, error) 
 	}), nil
 }
 
-// want writes only news, so that a program that systemd keeps restarting spares the cards.
+// want stores a wish, with which a starting program asks the running programs for their outcomes.
 func (a *objectAPI) want(ctx context.Context, req *request) (any, error) {
 	wanted := wish{Whole: req.flag("whole")}
 	wanted.Number, _ = req.uint("number")
@@ -99,6 +102,8 @@ func (a *objectAPI) want(ctx context.Context, req *request) (any, error) {
 	if wanted.Number == 0 || wanted.Number > o.Number() {
 		return nil, badRequest("number=%d: give the number of a command, 1 to %d", wanted.Number, o.Number())
 	}
+	// An unchanged wish is not written again, so that a program that systemd keeps restarting does not wear the
+	// cards.
 	if a.wanted(o.Name) == wanted {
 		return a.show(ctx, o.Name)
 	}

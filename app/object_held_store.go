@@ -28,7 +28,7 @@ func (a *objectAPI) storeWhenDue(ctx context.Context) {
 	}
 }
 
-// spread lengthens a wait at random, so that only one of the agents that hold the same state writes it.
+// spread lengthens a wait at random, so that usually only one of the agents that hold the same state writes it.
 func spread(wait time.Duration) time.Duration {
 	if wait <= 0 {
 		return 0
@@ -64,16 +64,17 @@ func (a *objectAPI) storeSlot(ctx context.Context, key heldKey) {
 	began := time.Now()
 	state, ends := a.held.work(key)
 	err := a.storeWork(ctx, key, state, ends)
-	outcome := attemptStored
+	outcome := storeSucceeded
 	if _, refused := errors.AsType[*failure](err); refused {
-		outcome = attemptRefused
+		outcome = storeRefused
 	} else if err != nil {
-		outcome = attemptFailed
+		outcome = storeFailed
 	}
-	a.held.tried(key, state, ends, outcome, began, time.Now())
+	a.held.noteStoreResult(key, state, ends, outcome, began, time.Now())
 }
 
-// awaitTurnToStore acquires held.storing, which keeps the changes to a record in order.
+// awaitTurnToStore acquires held.storing, which keeps the changes to a writer's record in order. The caller releases
+// it.
 func (a *objectAPI) awaitTurnToStore(ctx context.Context) error {
 	select {
 	case a.held.storing <- struct{}{}:
@@ -83,12 +84,13 @@ func (a *objectAPI) awaitTurnToStore(ctx context.Context) error {
 	}
 }
 
-// storeWork ends the record of a writer only after its state is stored.
+// storeWork stores a state, which may be nil. With ends, it also ends the record of the writer.
 func (a *objectAPI) storeWork(ctx context.Context, key heldKey, state *heldState, ends bool) error {
 	o, exists, _ := a.Objects.State.Get(key.name)
 	if !exists {
 		return nil
 	}
+	// The state belongs to an earlier object of the same name.
 	if state != nil && state.born != o.Born {
 		return a.refusal(key.name, object.Absent)
 	}
@@ -97,6 +99,8 @@ func (a *objectAPI) storeWork(ctx context.Context, key heldKey, state *heldState
 			return err
 		}
 	}
+	// The record ends only after the state is stored. Otherwise a power cut in between would lose outcomes without a
+	// trace.
 	if ends {
 		return a.endWriter(ctx, key)
 	}

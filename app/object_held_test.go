@@ -14,6 +14,8 @@ func TestHeldStatesArePaced(t *testing.T) {
 	h.enter(key)
 	h.enter(key)
 	hold := func(number uint64, second int64) *heldState {
+		// A state of pageBytes has started a second page, so its pace is 2*holdPace = 20 s. The first state waits only
+		// for holdTime, which is 1 s.
 		state := &heldState{heldKey: key, at: object.Position{Number: number}, data: make([]byte, pageBytes)}
 		h.hold(state, at(second))
 		return state
@@ -29,20 +31,20 @@ func TestHeldStatesArePaced(t *testing.T) {
 	third := hold(3, 100)
 	hold(2, 100)
 	expect("the newest state", third, 101)
-	h.tried(key, third, false, attemptFailed, at(101), at(111))
+	h.noteStoreResult(key, third, false, storeFailed, at(101), at(111))
 	expect("without a quorum", third, 112)
-	h.tried(key, third, false, attemptStored, at(112), at(112))
+	h.noteStoreResult(key, third, false, storeSucceeded, at(112), at(112))
 	expect("when it is stored", nil, 0)
 	fourth := hold(4, 113)
 	expect("soon after a checkpoint", fourth, 132)
 	fifth := hold(5, 133)
 	h.leave(key, at(134))
-	h.tried(key, fourth, false, attemptStored, at(132), at(135))
+	h.noteStoreResult(key, fourth, false, storeSucceeded, at(132), at(135))
 	expect("the program has ended during an upload", fifth, 134)
 	sixth := hold(6, 136)
-	h.tried(key, fifth, false, attemptStored, at(135), at(137))
+	h.noteStoreResult(key, fifth, false, storeSucceeded, at(135), at(137))
 	expect("the program goes on during an upload", sixth, 157)
-	h.tried(key, sixth, false, attemptStored, at(157), at(157))
+	h.noteStoreResult(key, sixth, false, storeSucceeded, at(157), at(157))
 	h.leave(key, at(158))
 	expect("a state arrives after the end of its program", hold(7, 158), 159)
 }
@@ -53,16 +55,16 @@ func TestWriterEndsOnlyWithAllOutcomesStored(t *testing.T) {
 	state := &heldState{heldKey: key}
 	for what, c := range map[string]struct {
 		complete, stops bool
-		outcome         attempt
+		outcome         storeResult
 		streams         int
 		ends            bool
 	}{
-		"the program has ended":        {true, false, attemptStored, 1, true},
-		"there is no quorum yet":       {true, false, attemptFailed, 1, true},
-		"it was behind":                {false, false, attemptStored, 1, false},
-		"the agent stops":              {true, true, attemptStored, 2, true},
-		"its state was refused":        {true, false, attemptRefused, 1, false},
-		"another of its build runs on": {true, false, attemptStored, 2, false},
+		"the program has ended":        {complete: true, outcome: storeSucceeded, streams: 1, ends: true},
+		"there is no quorum yet":       {complete: true, outcome: storeFailed, streams: 1, ends: true},
+		"it was behind":                {complete: false, outcome: storeSucceeded, streams: 1, ends: false},
+		"the agent stops":              {complete: true, stops: true, outcome: storeSucceeded, streams: 2, ends: true},
+		"its state was refused":        {complete: true, outcome: storeRefused, streams: 1, ends: false},
+		"another of its build runs on": {complete: true, outcome: storeSucceeded, streams: 2, ends: false},
 	} {
 		h := newHeldStates()
 		for range c.streams {
@@ -70,7 +72,7 @@ func TestWriterEndsOnlyWithAllOutcomesStored(t *testing.T) {
 		}
 		h.hold(state, now)
 		h.setComplete(key, c.complete)
-		h.tried(key, state, false, c.outcome, now, now)
+		h.noteStoreResult(key, state, false, c.outcome, now, now)
 		h.leave(key, now)
 		if c.stops {
 			h.close()
@@ -79,7 +81,7 @@ func TestWriterEndsOnlyWithAllOutcomesStored(t *testing.T) {
 			t.Errorf("%s: a further outcome is taken: %v", what, c.stops)
 		}
 		if _, ends := h.work(key); ends != c.ends {
-			t.Errorf("%s: the record ends: %v", what, ends)
+			t.Errorf("%s: the record ends: %v, want %v", what, ends, c.ends)
 		}
 	}
 }
@@ -92,7 +94,7 @@ func TestStateWaitsWhileAnotherDeviceStores(t *testing.T) {
 	expect := func(what string, stored uint64, want bool) {
 		t.Helper()
 		if got := h.postpone(key, stored, now); got != want {
-			t.Errorf("%s: it waits: %v", what, got)
+			t.Errorf("%s: the state is postponed: %v, want %v", what, got, want)
 		}
 	}
 	h.enter(key)

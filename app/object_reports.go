@@ -11,15 +11,15 @@ import (
 	"github.com/edgeraft/edgeraft/app/object"
 )
 
-// stoppedPrefix is followed by the ID of a device. The value of that key tells why the program of the object
-// has stopped there.
+// stoppedPrefix begins the keys that tell why the program of an object has stopped. The ID of the device follows.
 func stoppedPrefix(name string) string { return kv.HiddenPrefix + "stopped/" + name + "/" }
 
-// unsurePrefix is like stoppedPrefix, for a program that goes on although a change may be lost. Only a person ends
-// such a report, because a later start cannot know of the change.
+// unsurePrefix begins the keys that tell that a program goes on although a change may be lost. Only a person clears
+// such a report, because a later start of the program cannot know of the change.
 func unsurePrefix(name string) string { return kv.HiddenPrefix + "unsure/" + name + "/" }
 
-// DescribeObject is ShowObject with the reports of its programs, which keys knows.
+// DescribeObject returns the result of ShowObject, together with the reports of the object's programs, which it reads
+// from keys.
 func DescribeObject(cluster string, o object.Object, keys *kv.Store) api.Object {
 	shown := ShowObject(cluster, o)
 	shown.Stopped = programReports(keys, stoppedPrefix(o.Name))
@@ -38,12 +38,13 @@ func (a *objectAPI) reportStopped(ctx context.Context, req *request) (any, error
 	return a.storeReport(ctx, req, stoppedPrefix(req.name), func(known []byte) bool { return !bytes.Equal(known, req.body) })
 }
 
-// reportUnsure keeps the first reason.
+// reportUnsure stores a report below unsurePrefix. A later report does not replace the first reason.
 func (a *objectAPI) reportUnsure(ctx context.Context, req *request) (any, error) {
 	return a.storeReport(ctx, req, unsurePrefix(req.name), func(known []byte) bool { return len(known) == 0 })
 }
 
-// storeReport writes only news, so that a program that systemd keeps restarting spares the cards.
+// storeReport stores the body as this device's report. It writes only if isNews agrees, so that a program that systemd
+// keeps restarting does not wear the cards.
 func (a *objectAPI) storeReport(ctx context.Context, req *request, prefix string, isNews func(known []byte) bool) (any, error) {
 	if len(req.body) == 0 {
 		return nil, badRequest("give the program's reason as the body")

@@ -13,16 +13,22 @@ import (
 // checkpointLine is the number of bytes of a checkpoint in one line.
 const checkpointLine = 64 << 10
 
-// objectWatcher streams the history of one object.
+// objectWatcher streams the checkpoint and the commands of one object.
 type objectWatcher struct {
 	*watcher
 	objects *objectAPI
-	at      object.Position
-	stale   bool   // no leader has to confirm the start
-	stored  bool   // the caller knows the lines of kind stored
-	told    uint64 // the number of the newest checkpoint that the caller knows of
-	build   string // of a caller that knows the lines of kind wanted
-	asked   wish   // the last such line
+	// at is the position up to which the caller has the object.
+	at object.Position
+	// stale means that the stream starts without the confirmation of a leader.
+	stale bool
+	// stored means that the caller understands lines of kind stored.
+	stored bool
+	// told is the number of the newest checkpoint that the caller knows of.
+	told uint64
+	// build is the caller's build. Only a caller that names its build gets lines of kind wanted.
+	build string
+	// asked is what the last line of kind wanted has said.
+	asked wish
 }
 
 func (a *objectAPI) follow(ctx context.Context, req *request) (any, error) {
@@ -58,7 +64,7 @@ func (w *objectWatcher) run(ctx context.Context) error {
 	a := w.objects
 	news := a.cluster.watchLeader(ctx)
 	tellLost := func() error { return w.sendLine(&api.ObjectEvent{Kind: api.KindNoLeader, Number: w.at.Number}) }
-	// Before a leader has confirmed it, this device may have an older state than the caller.
+	// The stream waits for a leader, because this device may have an older state than the caller until then.
 	if !w.stale {
 		if err := w.awaitLeader(ctx, news, tellLost); err != nil {
 			return err
@@ -93,6 +99,7 @@ func (w *objectWatcher) run(ctx context.Context) error {
 		if err := w.sendWanted(&o); err != nil {
 			return err
 		}
+		// After each send the loop goes on at once, because more may be waiting.
 		switch reached := mark.Reached(&o, w.at.Number, restore); {
 		case restore:
 			err = w.sendCheckpoint(object.Lineage(cluster, o.Born), o.Checkpoint)
@@ -167,8 +174,8 @@ func (w *objectWatcher) sendCheckpoint(lineage string, c object.Checkpoint) erro
 	return nil
 }
 
-// checkpointData returns the function that finds the data of c again. Without room it must not keep them in
-// memory, so it fails once the checkpoint is replaced.
+// checkpointData returns a function that gives the data of c. Without a claim on room, the function must not keep the
+// data in memory. It then looks the data up each time, and fails once the checkpoint is replaced.
 func (w *objectWatcher) checkpointData(c object.Checkpoint, room *claim) func() ([]byte, error) {
 	if data := c.Data; room != nil || len(data) == 0 {
 		return func() ([]byte, error) { return data, nil }
@@ -183,7 +190,7 @@ func (w *objectWatcher) checkpointData(c object.Checkpoint, room *claim) func() 
 	}
 }
 
-// sendCommands sends one batch from the beginning of commands.
+// sendCommands sends the first commands, up to about batchBytes.
 func (w *objectWatcher) sendCommands(commands []object.Command) error {
 	n := 0
 	size := 0
@@ -191,7 +198,8 @@ func (w *objectWatcher) sendCommands(commands []object.Command) error {
 		size += eventOverhead + len(commands[n].Data)
 	}
 	w.at.Number = commands[n-1].Number
-	part := slices.Clone(commands[:n]) // a slow caller must not keep the others in memory
+	// The slice is copied, so that a slow caller does not keep the other commands in memory.
+	part := slices.Clone(commands[:n])
 	return w.send(size, func(out *output) error {
 		for _, c := range part {
 			e := api.ObjectEvent{Kind: api.KindVersion, Number: c.Number, Version: c.Version, TimeMS: uint64(c.Time), Due: c.Due}

@@ -11,14 +11,15 @@ import (
 	"github.com/edgeraft/edgeraft/app/object"
 )
 
-// Commands that are opaque bytes cannot carry a fingerprint or a checksum. Their sender has an api.Writer in a
-// hidden key instead. The record says "running" from before its first command until the agent has stored all that
-// it was handed, so a power cut leaves a trace. Numbers outlast a restore, and so the records need no lineage.
+// Commands that are opaque bytes cannot carry a fingerprint or a checksum. Their sender has a record instead, which is
+// an api.Writer in a hidden key. The record says "running" from before the writer's first command until the agent has
+// stored everything that it was handed, so a power cut leaves a trace. The numbers of commands outlast a restore, so
+// the records need no lineage.
 
-// maxWriters is the number of records of one object. One transaction can delete them all.
+// maxWriters limits the records of one object, so that one transaction can delete them all.
 const maxWriters = 64
 
-// writersPrefix begins the keys of an object's records, and that of its wish.
+// writersPrefix begins the keys of an object's records, and the key of its wish.
 func writersPrefix(name string) string { return kv.HiddenPrefix + "writers/" + name + "/" }
 
 func wishKey(name string) string { return writersPrefix(name) + "wanted" }
@@ -27,13 +28,15 @@ func (a *objectAPI) writerKey(key heldKey) string {
 	return writersPrefix(key.name) + string(a.Objects.Self) + "/" + key.build
 }
 
-// wish is what a starting program has asked of the running ones.
+// wish is what a starting program asks of the running programs: to hand over the outcome of the commands up
+// to Number.
 type wish struct {
 	Number uint64 `json:"number"`
 	Whole  bool   `json:"whole,omitempty"`
 }
 
-// readHidden returns the zero value for a key that is absent, or that someone has overwritten.
+// readHidden decodes the JSON value of a hidden key. It returns the zero value if the key is absent, or if someone has
+// overwritten it with other data.
 func readHidden[T any](keys *kv.Store, key string) T {
 	var value, zero T
 	if data, _, found := keys.Get(key); !found || json.Unmarshal(data, &value) != nil {
@@ -59,7 +62,8 @@ func (a *objectAPI) writers(name string) []api.Writer {
 	return all
 }
 
-// recordedUpTo returns the number of the newest command whose outcome the checkpoint or a seal of a record has.
+// recordedUpTo returns the number of the newest command whose outcome is stored, either in the checkpoint or as the
+// seal of a record.
 func (a *objectAPI) recordedUpTo(name string) uint64 {
 	writers := a.writers(name)
 	o, _, _ := a.Objects.State.Get(name)
@@ -72,7 +76,8 @@ func (a *objectAPI) recordedUpTo(name string) uint64 {
 	return newest
 }
 
-// runningWriter returns the record for a state. Any other kind than a seal leaves the seal of an earlier record.
+// runningWriter returns the record of a running writer that has handed over state. If state is not a seal, the record
+// keeps the seal of the earlier record.
 func (a *objectAPI) runningWriter(o *object.Object, state *heldState, earlier api.Writer) api.Writer {
 	w := api.Writer{Device: string(a.Objects.Self), Build: state.build, Version: o.Version, Running: true, Number: earlier.Number, Seal: earlier.Seal}
 	if state.kind == heldSeal {
@@ -82,8 +87,8 @@ func (a *objectAPI) runningWriter(o *object.Object, state *heldState, earlier ap
 	return w
 }
 
-// beginWriter stores the record of a running writer. With first, it replaces the wish and the other records, except
-// those with a later seal.
+// beginWriter stores the record of a running writer. With first, it also deletes the other records and the
+// wish, unless their number is beyond the state.
 func (a *objectAPI) beginWriter(ctx context.Context, o *object.Object, state *heldState, first bool) error {
 	if err := a.awaitTurnToStore(ctx); err != nil {
 		return err
@@ -106,7 +111,7 @@ func (a *objectAPI) beginWriter(ctx context.Context, o *object.Object, state *he
 	return a.putHidden(ctx, own, a.runningWriter(o, state, api.Writer{}), replaced...)
 }
 
-// storeSeal writes nothing if a record has a seal that is as new.
+// storeSeal stores a seal in the writer's record, unless an outcome that is as new is stored already.
 func (a *objectAPI) storeSeal(ctx context.Context, o *object.Object, state *heldState, ends bool) error {
 	if a.recordedUpTo(o.Name) >= state.at.Number {
 		return nil
@@ -116,7 +121,7 @@ func (a *objectAPI) storeSeal(ctx context.Context, o *object.Object, state *held
 	return a.putHidden(ctx, a.writerKey(state.heldKey), w)
 }
 
-// endWriter keeps a record only for its seal.
+// endWriter marks the record of a writer as ended. It deletes the record if the checkpoint covers the record's seal.
 func (a *objectAPI) endWriter(ctx context.Context, key heldKey) error {
 	w := a.writer(key)
 	if !w.Running {

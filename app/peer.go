@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// fromRoot reports whether the caller is root, or the user of the agent, who owns all its data anyway.
-// At a limited socket nobody is.
+// fromRoot reports whether the caller is root, or the user of the agent, who owns all the agent's data anyway. It is
+// always false at a limited socket.
 func (req *request) fromRoot() bool {
 	peer, ok := req.r.Context().Value(http.LocalAddrContextKey).(peerAddr)
 	return ok && req.grant() == nil && (peer.uid == 0 || int(peer.uid) == os.Geteuid())

@@ -8,7 +8,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/internal/fair"
 )
 
-// ask is take without its wait.
+// ask requests a claim like take, but does not wait until the claim is granted.
 func (p *pool) ask(who caller, size int) *claim {
 	if c := p.tryTake(who, size); c != nil {
 		return c
@@ -68,7 +68,7 @@ func TestPoolKeepsItsAccounts(t *testing.T) {
 			}
 			small.free()
 		}
-		if len(p.held)+len(p.waiting)+len(p.line) != 0 {
+		if len(p.held)+len(p.waiting)+len(p.turnOrder) != 0 {
 			t.Fatalf("seed %d: the pool remembers callers: %+v", seed, p)
 		}
 	}
@@ -76,6 +76,8 @@ func TestPoolKeepsItsAccounts(t *testing.T) {
 
 func TestPoolServesWhoeverHoldsLeast(t *testing.T) {
 	greedy := caller{grant: "greedy"}
+	// With a limit of 1, the greedy caller holds nothing once it has freed its claim, and its turn comes first. With a
+	// limit of 2 it still holds a claim then, so the modest caller goes first.
 	for limit, want := range map[int]int{1: 1, 2: 0} {
 		p := newPool(quota{limit: limit})
 		var claims []*claim

@@ -25,8 +25,9 @@ type queueAPI struct {
 	*Config
 	cluster *gateway
 
-	workers     *workers
-	outbox      *outbox.Box // nil without Config.Outbox
+	workers *workers
+	// outbox is nil without Config.Outbox.
+	outbox      *outbox.Box
 	queueShares fair.Gate
 	byteShares  fair.Gate
 }
@@ -38,7 +39,7 @@ func newQueueAPI(c *Config, cluster *gateway) *queueAPI {
 	}
 }
 
-// start adds the background tasks to tasks. They run until ctx ends, and closeOutbox must wait for that.
+// start adds the background tasks to tasks. They run until ctx ends, and must have ended before closeOutbox is called.
 func (q *queueAPI) start(ctx context.Context, tasks *sync.WaitGroup) {
 	tasks.Go(func() { q.upgradeOnDemand(ctx) })
 	tasks.Go(func() { q.tend(ctx) })
@@ -125,7 +126,7 @@ func (q *queueAPI) describeJobs(jobs []queue.Job, more bool) api.Jobs {
 	return answer
 }
 
-// jobState returns 0 if the parameter is missing.
+// jobState reads the parameter state. It returns 0 if the parameter is missing.
 func (req *request) jobState() queue.State {
 	name, given := req.query["state"]
 	state, known := queue.ParseState(name)
@@ -165,7 +166,9 @@ func changeJobs(kind queue.Kind) handlerOf[*queueAPI] {
 	}
 }
 
-// protectDeadlines refuses a retry of all failed jobs while the rules of an earlier release would lift a deadline.
+// protectDeadlines prepares a retry of all failed jobs. Below lock.LevelBatches, such a retry would also run the jobs
+// that have missed their deadline. So if the queue has a failed job with a deadline, the level is raised, or the retry
+// is refused.
 func (q *queueAPI) protectDeadlines(ctx context.Context, name string) error {
 	if q.Locks.State().Level() >= lock.LevelBatches {
 		return nil
@@ -182,8 +185,7 @@ func (q *queueAPI) protectDeadlines(ctx context.Context, name string) error {
 	return nil
 }
 
-// changeInBatches derives the idempotency key of each batch from the one before. So a repeated call goes on where
-// the first one broke off, and spares the jobs that were put since.
+// changeInBatches repeats a retry or a drop until it has covered all its jobs, and returns how many jobs have changed.
 func (q *queueAPI) changeInBatches(ctx context.Context, req request, c queue.Command) (count uint64, err error) {
 	for {
 		result, err := q.change(ctx, &req, c)
@@ -199,6 +201,8 @@ func (q *queueAPI) changeInBatches(ctx context.Context, req request, c queue.Com
 		}
 		c.ID = result.ID
 		c.Last = result.Last
+		// The idempotency key of each command is derived from the key before. So a repeated call goes on where the
+		// first call broke off, and spares the jobs that were put since.
 		if req.key != "" {
 			req.key = fmt.Sprintf("%x", sha256.Sum256([]byte(req.key)))
 		}
@@ -222,6 +226,8 @@ func (q *queueAPI) change(ctx context.Context, req *request, c queue.Command) (q
 	}
 	req.setHeader(api.HeaderIndex, strconv.FormatUint(uint64(applied.Index), 10))
 	result := queue.ParseResult(applied.Data)
+	// A repeated put gets its first result, even if a restore has removed the job since. The caller must not take that
+	// result for a stored job.
 	if repeatsPut := applied.Repeated && c.Kind == queue.Put; repeatsPut && q.Queues.MayBeRemoved(c, result.ID) {
 		return result, fail(http.StatusConflict, api.CodeJobLost,
 			"this put has stored job %d before, but a restore has removed that job unless it was done by then; to put it again, use a new %s", result.ID, api.HeaderKey)

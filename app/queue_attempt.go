@@ -48,8 +48,11 @@ func jobLost(name string, id uint64, why string) error {
 	return fail(http.StatusConflict, api.CodeJobLost, "job %d of the queue %s %s; go on with the next one", id, name, why)
 }
 
-// begin tells a worker whether it may still begin its job. The answer to its take may have waited for long.
+// begin tells a worker whether it may still begin its job. The worker asks because the answer to its take may have
+// waited for a long time.
 func (q *queueAPI) begin(ctx context.Context, req *request) (any, error) {
+	// The index is read before anything waits, because the call shows only that the worker was alive when the call
+	// arrived.
 	arrived := q.Store.Applied()
 	j, _, err := q.ownJob(ctx, req)
 	if err != nil {
@@ -88,8 +91,8 @@ func (q *queueAPI) expireIfLate(ctx context.Context, req *request, j queue.Job) 
 	return false, err
 }
 
-// watch fails when the caller's job is gone. It ends early when another worker waits for a sign of life, which the
-// caller's next call gives.
+// watch waits while a worker does its job, and fails when the job is gone. It returns early when another worker waits
+// for a sign of life from the caller, because the caller's next call gives that sign.
 func (q *queueAPI) watch(_ context.Context, req *request) (any, error) {
 	arrived := q.Store.Applied()
 	wait := req.wait()
@@ -102,6 +105,7 @@ func (q *queueAPI) watch(_ context.Context, req *request) (any, error) {
 			return nil, err
 		}
 		vouches := j.State == queue.Running && !req.isLeaving()
+		// Only the arrival of a call is a sign of life. The worker may hang while the call waits.
 		if first && vouches {
 			q.workers.Sends(j)
 			q.hearWorker(j.Token, arrived)
@@ -129,6 +133,7 @@ func endAttempt(kind queue.Kind) handlerOf[*queueAPI] {
 		if req.invalid != nil {
 			return nil, req.invalid
 		}
+		// Members below this level do not know the field Unstarted.
 		c.Unstarted = unstarted && q.Locks.State().Level() >= lock.LevelWorkers
 		_, err := q.change(ctx, req, c)
 		return done{}, err

@@ -106,6 +106,7 @@ var batchStories = map[string]func(*sensor){
 		waiting := s.socket.server.DescribeOutbox()
 		before := s.store.Applied()
 		s.delivers("a", "b", "c", "d", "e")
+		// All five jobs have waited in the outbox, and have reached the cluster as one group, in one entry.
 		if got := fmt.Sprint(waiting.Queues[0].Jobs, s.store.Applied()-before, waiting.Damaged); got != "5 1" {
 			s.t.Errorf("jobs, entries and damage: %s", got)
 		}
@@ -157,16 +158,18 @@ func TestBatchesInTheOutbox(t *testing.T) {
 
 func TestOutboxForwardsABatchSinglyBelowItsLevel(t *testing.T) {
 	for _, level := range []int{lock.LevelQueues, lock.LevelWorkers} {
-		s := newSensor(t, level)
-		s.hear(true)
-		s.putBatch(inOutbox, "a", "", "c")
-		s.put(inOutbox, "d")
-		s.boot(s.card())
-		s.putBatch(inOutbox, "a", "", "c")
-		s.delivers("a", "", "c", "d")
-		if got := s.locks.State().Level(); got != level {
-			t.Errorf("the level has risen from %d to %d", level, got)
-		}
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
+			s := newSensor(t, level)
+			s.hear(true)
+			s.putBatch(inOutbox, "a", "", "c")
+			s.put(inOutbox, "d")
+			s.boot(s.card())
+			s.putBatch(inOutbox, "a", "", "c")
+			s.delivers("a", "", "c", "d")
+			if got := s.locks.State().Level(); got != level {
+				t.Errorf("the level has risen from %d to %d", level, got)
+			}
+		})
 	}
 }
 

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// maxBatchBytes lets a batch pass a slow link within callTimeout.
-	maxBatchBytes = 32 << 10
-	// outboxPause is the shortest time between two rounds that move nothing.
+	// maxGroupBytes limits a group of jobs, so that it passes a slow link within callTimeout.
+	maxGroupBytes = 32 << 10
+	// outboxPause is the shortest time between two rounds that forward nothing.
 	outboxPause = 2 * time.Second
 	// refusedPause is how long refused jobs wait while the state of the cluster stays the same. Each round costs
 	// packets, and most refusals end only with a new entry.
@@ -27,21 +27,25 @@ const (
 
 var errNoQuorumHeard = fmt.Errorf("this device reaches no quorum: %w", raft.ErrNoLeader)
 
-// forwarder carries the jobs of the outbox to the cluster. It belongs to one goroutine.
+// forwarder proposes the jobs of the outbox to the cluster. It belongs to one goroutine.
 type forwarder struct {
 	*queueAPI
-	planners map[string]outbox.Planner // for each line
+	// planners has the Planner of each backlog, by the name of its queue. A round drops the planners of backlogs that
+	// are gone.
+	planners map[string]outbox.Planner
 
-	// The cluster has refused all lines at the index refusedAt, and will probably do so until refusedUntil.
+	// The cluster has refused all backlogs at the index refusedAt, and will probably do so until refusedUntil. Each
+	// round sets both fields. A new backlog, or any result other than a refusal, clears refusedUntil.
 	refusedAt    raft.Index
 	refusedUntil time.Time
 }
 
-// forwardOutbox runs until ctx ends.
+// forwardOutbox forwards the jobs of the outbox, and sweeps its file, until ctx ends.
 func (q *queueAPI) forwardOutbox(ctx context.Context) {
 	f := forwarder{queueAPI: q}
 	for q.outbox != nil && ctx.Err() == nil {
-		retry := time.After(outboxPause) // a round that has waited for a leader needs no further pause
+		// The pause starts before the round, because a round that has waited for a leader needs no further pause.
+		retry := time.After(outboxPause)
 		backlogs := q.outbox.State().Backlogs
 		moved := len(backlogs) > 0 && !f.isStillRefused() && f.round(ctx, backlogs)
 		clean := q.outbox.Sweep()
@@ -60,15 +64,19 @@ func (q *queueAPI) forwardOutbox(ctx context.Context) {
 	}
 }
 
-// isStillRefused goes by the state of this device, and sends nothing.
+// isStillRefused reports whether another round would probably be refused too. It uses only the state of this device,
+// and sends nothing.
 func (f *forwarder) isStillRefused() bool {
 	return f.Store.Applied() == f.refusedAt && time.Now().Before(f.refusedUntil)
 }
 
-// round gives each line one proposal, so that none holds up another. It reports whether any has moved.
+// round makes one proposal for each backlog, so that no backlog holds up another. It reports whether any backlog has
+// made progress.
 func (f *forwarder) round(ctx context.Context, backlogs []outbox.Backlog) (moved bool) {
-	reading, cancel := context.WithTimeout(ctx, callTimeout) // the patience of confirm grows with the heartbeat
-	unconfirmed := f.cluster.confirm(reading)                // a plan needs the keys that the cluster has now
+	// The timeout of confirm grows with the heartbeat, so the round sets a limit of its own.
+	reading, cancel := context.WithTimeout(ctx, callTimeout)
+	// A plan needs the idempotency keys that the cluster has now. With an older state, a job could be stored twice.
+	unconfirmed := f.cluster.confirm(reading)
 	cancel()
 	f.refusedAt = f.Store.Applied()
 	f.refusedUntil = time.Now().Add(refusedPause)
@@ -92,7 +100,7 @@ func (f *forwarder) round(ctx context.Context, backlogs []outbox.Backlog) (moved
 	return moved
 }
 
-// obstacleOf gives one name to all errors that end when a quorum answers.
+// obstacleOf returns errNoQuorumHeard for all errors that end when a quorum answers, and any other error unchanged.
 func obstacleOf(err error) error {
 	switch failureOf(err).Code {
 	case api.CodeNoLeader, api.CodeOutcomeUnknown, api.CodeStopping, api.CodeTooMany, api.CodeKeyForgotten:
@@ -101,11 +109,11 @@ func obstacleOf(err error) error {
 	return err
 }
 
-// forward proposes the first jobs of a line. After nil, the next step may follow at once.
+// forward proposes the first jobs of a backlog. If it returns nil, the next proposal may follow at once.
 func (f *forwarder) forward(ctx context.Context, backlog outbox.Backlog, planner *outbox.Planner) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	front, _, err := f.outbox.Read(backlog.Queue, 0, queue.MaxJobsInPut, min(maxBatchBytes, f.MaxValueBytes))
+	front, _, err := f.outbox.Read(backlog.Queue, 0, queue.MaxJobsInPut, min(maxGroupBytes, f.MaxValueBytes))
 	if len(front) == 0 {
 		return err
 	}
@@ -114,10 +122,14 @@ func (f *forwarder) forward(ctx context.Context, backlog outbox.Backlog, planner
 	result, err := f.proposePlan(ctx, backlog, plan)
 	switch {
 	case err == nil && plan.Grouped:
+		// The cluster may have stored only the first jobs of the group.
 		f.outbox.Forwarded(backlog, plan.Jobs[:min(result.Count, uint64(len(plan.Jobs)))])
-	case err == nil, failureOf(err).Code == api.CodeJobLost: // it was committed, and a restore has removed it
+	case err == nil, failureOf(err).Code == api.CodeJobLost:
+		// CodeJobLost means that the job was committed, and that a restore has removed it since.
 		f.outbox.Forwarded(backlog, plan.Jobs[:1])
 	case isKeyReused(err), result.Outcome != queue.OK:
+		// The cluster would repeat this refusal for the same key, so the next plan needs a new key. If the refusal was
+		// only fetched from an earlier proposal, the new key is tried at once.
 		planner.Refused()
 		if !plan.Known {
 			return err
@@ -128,14 +140,15 @@ func (f *forwarder) forward(ctx context.Context, backlog outbox.Backlog, planner
 	return nil
 }
 
-// proposePlan has an Outcome in its result only if the cluster has decided. It proposes nothing that is sure to be
-// refused, so jobs that wait for room cost no writes.
+// proposePlan proposes the jobs of a plan. The result has an Outcome only if the cluster has decided. Nothing is
+// proposed that is sure to be refused, so jobs that wait for room cost no writes.
 func (f *forwarder) proposePlan(ctx context.Context, backlog outbox.Backlog, plan outbox.Proposal) (result queue.Result, err error) {
 	puts, err := putsOf(plan.Jobs)
 	if err != nil {
 		return result, err
 	}
-	level := max(f.Locks.State().Level(), lock.LevelQueues) // asking the members would hold up the other lines
+	// Jobs that need a higher level wait, because asking the members would hold up the other backlogs.
+	level := max(f.Locks.State().Level(), lock.LevelQueues)
 	if i := slices.IndexFunc(puts, func(put queue.Command) bool { return put.Level() > level }); i >= 0 {
 		puts = puts[:i]
 	}
@@ -143,11 +156,12 @@ func (f *forwarder) proposePlan(ctx context.Context, backlog outbox.Backlog, pla
 		return result, fmt.Errorf("%w: a batch, or a job with a time or an order, waits until all members run and are upgraded; see edgeraft members list", ErrUpgradeNeeded)
 	}
 	c := puts[0]
-	if err := f.cluster.useLevel(ctx, c.Level()); err != nil { // f.change would report that a program was refused
+	// The level is checked here, because f.change would report in the status that a program was refused.
+	if err := f.cluster.useLevel(ctx, c.Level()); err != nil {
 		return result, err
 	}
 	if plan.Known {
-		puts = puts[:1] // enough to get the first result
+		puts = puts[:1] // one job is enough to fetch the stored result
 	}
 	fitting := f.Queues.Fitting(puts)
 	if plan.Grouped {

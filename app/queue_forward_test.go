@@ -15,11 +15,12 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// meteredSensor counts confirmed reads, because each one costs packets.
+// meteredSensor counts confirmed reads, because each read costs packets.
 type meteredSensor struct {
 	*sensor
-	reads    atomic.Int64
-	loseRead atomic.Bool // the next read gets no answer
+	reads atomic.Int64
+	// loseRead makes the next read get no answer.
+	loseRead atomic.Bool
 }
 
 func (m *meteredSensor) Barrier(ctx context.Context) error {
@@ -45,7 +46,7 @@ func withLongHeartbeat(t *testing.T, test func(*meteredSensor)) {
 	})
 }
 
-// asProgram opens the socket only for do, because simulated time stands still while one is open.
+// asProgram opens the socket only for do, because simulated time stands still while a socket is open.
 func (m *meteredSensor) asProgram(do func()) {
 	m.program = m.socket.limit(access.Grant{Name: "logger", Queues: []string{"q"}})
 	defer m.program.stop()
@@ -94,6 +95,7 @@ func TestAFullQueueCostsFewReadsAndNoDelay(t *testing.T) {
 		if m.after(time.Hour) == 0 {
 			m.t.Fatal("the queue was not full")
 		}
+		// While the state stays the same, the forwarder makes one round in each refusedPause, which is a minute.
 		if got := m.reads.Load() - before; got > 60 {
 			m.t.Errorf("%d reads in an hour", got)
 		}

@@ -19,8 +19,8 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// directPatience is how long a put waits for the cluster before its job goes into the outbox.
-const directPatience = 2 * time.Second
+// directPutTimeout is how long a put waits for the cluster before its job goes into the outbox.
+const directPutTimeout = 2 * time.Second
 
 // OutboxFile is where a device keeps the jobs that are not committed yet.
 type OutboxFile struct {
@@ -50,7 +50,8 @@ func (q *queueAPI) closeOutbox() {
 var errNoOutbox = fail(http.StatusConflict, api.CodeConflict,
 	"this agent has no outbox, because it has no storage that outlasts a power cut; see edgeraft status")
 
-// putViaOutbox commits a job if that works at once and overtakes no other, and otherwise stores it in the outbox.
+// putViaOutbox commits a job if that works at once and overtakes no job of the backlog. Otherwise it stores the job in
+// the outbox.
 func (q *queueAPI) putViaOutbox(ctx context.Context, req *request, put queue.Command) (any, error) {
 	if q.outbox == nil {
 		return nil, errNoOutbox
@@ -59,18 +60,20 @@ func (q *queueAPI) putViaOutbox(ctx context.Context, req *request, put queue.Com
 	if err != nil {
 		return nil, err
 	}
-	kept := outbox.Put{Job: outbox.Job{Queue: put.Queue, Command: command, More: len(put.More), Key: []byte(req.key)}, User: req.user(), Repeatable: req.key != ""}
-	kept.Sum = crc32.ChecksumIEEE(command)
+	forOutbox := outbox.Put{Job: outbox.Job{Queue: put.Queue, Command: command, More: len(put.More), Key: []byte(req.key)}, User: req.user(), Repeatable: req.key != ""}
+	forOutbox.Sum = crc32.ChecksumIEEE(command)
 	if essence := put.Essence(); essence != nil {
-		kept.Sum = crc32.ChecksumIEEE(essence)
+		forOutbox.Sum = crc32.ChecksumIEEE(essence)
 	}
+	// Even a put without an idempotency key gets one. A direct proposal with an unknown outcome is then repeated under
+	// the same key, and the job is stored once.
 	key := cmp.Or(req.key, rand.Text())
 	release, err := q.outbox.Claim(ctx, key)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	repeated, err := q.outbox.Accepted(key, kept.Sum)
+	repeated, err := q.outbox.Accepted(key, forOutbox.Sum)
 	if err != nil {
 		return nil, outboxFailure(err)
 	}
@@ -79,32 +82,34 @@ func (q *queueAPI) putViaOutbox(ctx context.Context, req *request, put queue.Com
 		return api.Queued{Outbox: true}, nil
 	}
 
-	patience, cancel := context.WithTimeout(ctx, min(directPatience, req.timeout/2))
+	directCtx, cancel := context.WithTimeout(ctx, min(directPutTimeout, req.timeout/2))
 	defer cancel()
-	if len(put.More) > 0 && q.lacksBatches(patience) {
-		return api.Queued{Outbox: true}, q.keepSingly(kept, put)
+	if len(put.More) > 0 && q.lacksBatches(directCtx) {
+		return api.Queued{Outbox: true}, q.addAsSingleJobs(forOutbox, put)
 	}
-	if q.mayGoDirectly(patience, put) {
+	if q.mayGoDirectly(directCtx, put) {
 		direct := *req
 		direct.key = key
 		direct.since = cmp.Or(req.since, q.keySince())
-		result, err := q.storeJob(patience, &direct, put)
+		result, err := q.storeJob(directCtx, &direct, put)
 		if err == nil {
 			q.outbox.FoundRoom(put.Queue)
 			return api.Queued{ID: result.ID}, nil
 		}
 		switch failureOf(err).Code {
-		case api.CodeBadRequest, api.CodeTooLarge, api.CodeKeyReused, api.CodeJobLost: // no wait cures these
+		case api.CodeBadRequest, api.CodeTooLarge, api.CodeKeyReused, api.CodeJobLost: // waiting in the outbox would not cure these errors
 			return nil, err
 		case api.CodeOutcomeUnknown, api.CodeInternal:
-			kept.Proposed = true
+			// The proposal may still be committed, so the forwarder must repeat it under the same key.
+			forOutbox.Proposed = true
 		}
-		kept.Key = []byte(key)
+		forOutbox.Key = []byte(key)
 	}
-	return api.Queued{Outbox: true}, q.keepInOutbox(kept)
+	return api.Queued{Outbox: true}, q.addToOutbox(forOutbox)
 }
 
-// mayGoDirectly reports whether the cluster can take a job now, and the job would overtake no other.
+// mayGoDirectly reports whether the cluster can take a job now, and whether the job would overtake no job of the
+// backlog.
 func (q *queueAPI) mayGoDirectly(ctx context.Context, put queue.Command) bool {
 	if q.cluster.hearsNoLeader() || !q.outbox.AwaitEmpty(ctx, put.Queue) {
 		return false
@@ -112,14 +117,15 @@ func (q *queueAPI) mayGoDirectly(ctx context.Context, put queue.Command) bool {
 	return q.cluster.useLevel(ctx, put.Level()) == nil
 }
 
-// lacksBatches goes by the state of this device, and asks no member.
+// lacksBatches reports whether the level of the cluster is too low for a batch. It uses only the state of this device,
+// and asks no member.
 func (q *queueAPI) lacksBatches(ctx context.Context) bool {
 	return q.cluster.awaitReplay(ctx) == nil && q.Locks.State().Level() < lock.LevelBatches
 }
 
-// keepSingly keeps a batch as single jobs. As a whole it would hold up its queue until all members are upgraded, and
-// an earlier release could not read the outbox.
-func (q *queueAPI) keepSingly(kept outbox.Put, batch queue.Command) error {
+// addAsSingleJobs stores a caller's batch in the outbox as single jobs. A whole batch would hold up its backlog until
+// all members are upgraded, and an earlier release could not read the outbox.
+func (q *queueAPI) addAsSingleJobs(forOutbox outbox.Put, batch queue.Command) error {
 	var jobs []outbox.Job
 	for _, value := range batch.Values() {
 		single := batch
@@ -131,14 +137,15 @@ func (q *queueAPI) keepSingly(kept outbox.Put, batch queue.Command) error {
 		}
 		jobs = append(jobs, outbox.Job{Queue: batch.Queue, Command: command})
 	}
-	jobs[0].Key = kept.Key
-	kept.Job = jobs[0]
-	kept.Later = jobs[1:]
-	return q.keepInOutbox(kept)
+	jobs[0].Key = forOutbox.Key
+	forOutbox.Job = jobs[0]
+	forOutbox.Later = jobs[1:]
+	return q.addToOutbox(forOutbox)
 }
 
-// checkKeyIsNotKept refuses a plain put whose key the outbox has accepted, because the cluster may never learn that key.
-func (q *queueAPI) checkKeyIsNotKept(key string) error {
+// checkKeyIsNotInOutbox refuses a plain put whose idempotency key the outbox has accepted. The cluster may never learn
+// that key, and would then store the job twice.
+func (q *queueAPI) checkKeyIsNotInOutbox(key string) error {
 	if q.outbox == nil || !q.outbox.Knows(key) {
 		return nil
 	}
@@ -146,16 +153,18 @@ func (q *queueAPI) checkKeyIsNotKept(key string) error {
 		"this device's outbox has accepted a job with this idempotency key; this one was not stored; repeat the put with --outbox (outbox=true), or give a new job a key of its own")
 }
 
-func (q *queueAPI) keepInOutbox(put outbox.Put) error {
+func (q *queueAPI) addToOutbox(put outbox.Put) error {
 	err := q.outbox.Add(put)
+	// The direct proposal may still be committed, so the caller must not be told that nothing was stored.
 	if err != nil && put.Proposed {
 		return fmt.Errorf("%w, and the outbox cannot keep the job: %v", raft.ErrOutcomeUnknown, err)
 	}
 	return outboxFailure(err)
 }
 
-// keySince makes a key one that the cluster may forget, and then takes as new. So the outbox needs no share of the
-// keys, and where it cannot know, it stores a job twice rather than never.
+// keySince returns the since for the idempotency keys of the outbox. The cluster may forget a key with a since, and
+// with this recent index it then takes the key as new. So the outbox needs no share of the keys, and in doubt a job is
+// stored twice rather than never.
 func (q *queueAPI) keySince() raft.Index { return max(q.Store.Applied(), 1) }
 
 func outboxFailure(err error) error {
@@ -216,12 +225,12 @@ func (q *queueAPI) describeOutbox() (shown api.Outbox) {
 		return shown
 	}
 	state := q.outbox.State()
-	for _, l := range state.Backlogs {
-		line := api.OutboxQueue{Name: l.Queue, Jobs: l.Jobs, Bytes: l.Bytes}
-		if l.Obstacle != nil {
-			line.Obstacle = &api.Obstacle{Code: failureOf(l.Obstacle).Code, Message: l.Obstacle.Error()}
+	for _, backlog := range state.Backlogs {
+		shownQueue := api.OutboxQueue{Name: backlog.Queue, Jobs: backlog.Jobs, Bytes: backlog.Bytes}
+		if backlog.Obstacle != nil {
+			shownQueue.Obstacle = &api.Obstacle{Code: failureOf(backlog.Obstacle).Code, Message: backlog.Obstacle.Error()}
 		}
-		shown.Queues = append(shown.Queues, line)
+		shown.Queues = append(shown.Queues, shownQueue)
 	}
 	if r := state.Refusal; r.Why != nil {
 		shown.Full = &api.OutboxFull{Queue: r.Queue, Card: errors.Is(r.Why, outbox.ErrCardFull)}

@@ -47,7 +47,7 @@ func (s *sensor) Propose(ctx context.Context, command []byte) (envelope.Result, 
 	return s.stackedNode.Propose(ctx, command)
 }
 
-// boot starts a new agent whose outbox has this content. The last one gets no chance to tidy up.
+// boot starts a new agent whose outbox file has this content. The previous agent gets no chance to tidy up.
 func (s *sensor) boot(card []byte) {
 	s.file = filepath.Join(s.t.TempDir(), "outbox.db")
 	if card != nil {
@@ -126,7 +126,7 @@ var outboxStories = map[string]func(*sensor){
 		s.put(committed, "a", "a")
 		s.delivers("a")
 		if _, err := os.Stat(s.file); err == nil {
-			s.t.Error("there is one")
+			s.t.Error("the outbox has a file")
 		}
 	},
 	"no put overtakes the outbox": func(s *sensor) {
@@ -180,7 +180,7 @@ var outboxStories = map[string]func(*sensor){
 		s.boot(s.card())
 		s.delivers("first", "a", "b")
 	},
-	"a batch grows after a lost answer": func(s *sensor) {
+	"a group grows after a lost answer": func(s *sensor) {
 		s.put(inOutbox, "a", "b")
 		s.lost = 1
 		s.drain()
@@ -212,8 +212,9 @@ var outboxStories = map[string]func(*sensor){
 		before := s.store.Applied()
 		s.drain()
 		left := s.socket.server.DescribeOutbox().Queues
+		// The one entry is the job of the other queue. The one backlog that is left has both jobs of the full queue.
 		if got := fmt.Sprint(s.store.Applied()-before, len(left), left[0].Jobs, " ", left[0].Obstacle.Code); got != "1 1 2 queue_full" {
-			s.t.Errorf("entries, lines, jobs and obstacle: %s", got)
+			s.t.Errorf("entries, backlogs, jobs and obstacle: %s", got)
 		}
 		s.program.expect("POST /v1/queues/q/drop?state=waiting", 200, "")
 		s.delivers(value, "short")

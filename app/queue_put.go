@@ -9,16 +9,17 @@ import (
 	"github.com/edgeraft/edgeraft/app/queue"
 )
 
-// whereRoomWent has the command that explains each refusal of a put.
-var whereRoomWent = map[queue.Outcome]string{queue.Full: "edgeraft status", queue.TooMany: "edgeraft queue list"}
+// adviceForRefusal has the command that explains each refusal of a put.
+var adviceForRefusal = map[queue.Outcome]string{queue.Full: "edgeraft status", queue.TooMany: "edgeraft queue list"}
 
-// readPut returns the checked command of a put. The request may be a repetition, or may have waited in the socket,
-// so only its caller knows when the time up to the deadline began.
+// readPut returns the checked command of a put.
 func (q *queueAPI) readPut(req *request, values [][]byte) (queue.Command, error) {
 	put := queue.Command{
 		Kind: queue.Put, Queue: req.name, Value: values[0], More: values[1:], Attempts: api.DefaultAttempts,
 		Ordered: req.flag("ordered"), After: req.milliseconds("after", "0s"), Within: req.milliseconds("within", "0s"),
 	}
+	// The request may be a repetition, or may have waited in the socket. So only the caller knows when the time up to
+	// the deadline began.
 	firstTry := req.milliseconds("uptime", "0s")
 	if attempts, given := req.uint("attempts"); given {
 		put.Attempts = attempts
@@ -37,8 +38,8 @@ func (q *queueAPI) readPut(req *request, values [][]byte) (queue.Command, error)
 	return put, err
 }
 
-// timed prepares the jobs of a command for their proposal: it notes how long they have waited on this device, and has
-// the other devices follow the clock of their deadlines.
+// timed prepares the jobs of a command for their proposal. It notes how long the jobs have waited on this device, and
+// makes the other devices follow the clock of their deadlines.
 func (q *queueAPI) timed(ctx context.Context, c queue.Command) queue.Command {
 	if q.Clocks == nil {
 		return c
@@ -71,7 +72,7 @@ func (q *queueAPI) putBatch(ctx context.Context, req *request, batch api.Batch) 
 	return q.putValues(ctx, req, values)
 }
 
-// putValues stores a job for each value, or none.
+// putValues stores a job for each value. It stores either all jobs or none.
 func (q *queueAPI) putValues(ctx context.Context, req *request, values [][]byte) (any, error) {
 	viaOutbox := req.flag("outbox")
 	put, err := q.readPut(req, values)
@@ -81,12 +82,12 @@ func (q *queueAPI) putValues(ctx context.Context, req *request, values [][]byte)
 	if viaOutbox {
 		return q.putViaOutbox(ctx, req, put)
 	}
-	if err := q.checkKeyIsNotKept(req.key); err != nil {
+	if err := q.checkKeyIsNotInOutbox(req.key); err != nil {
 		return nil, err
 	}
 	result, err := q.storeJob(ctx, req, put)
 	if err == nil || q.isUnreported(req.name, result.Outcome) {
-		req.refusals.note("queue "+req.name, err, whereRoomWent[result.Outcome])
+		req.refusals.note("queue "+req.name, err, adviceForRefusal[result.Outcome])
 	}
 	return api.Queued{ID: result.ID}, err
 }

@@ -12,7 +12,8 @@ import (
 // storeJob commits a put, if its queue may grow.
 //
 // Clients take queue_full as final, but an earlier attempt with the same idempotency key may still be under way. So a
-// refusal is committed under that key, too. The log decides which of the two counts, and the other gets key_reused.
+// refusal is committed under that key, too. The log decides whether the put or the refusal counts, and the later
+// command gets key_reused.
 func (q *queueAPI) storeJob(ctx context.Context, req *request, put queue.Command) (result queue.Result, err error) {
 	var proposed bool
 	lacking := q.admitJob(ctx, req.user(), put, func() error {
@@ -22,6 +23,7 @@ func (q *queueAPI) storeJob(ctx context.Context, req *request, put queue.Command
 	})
 	switch {
 	case proposed && isKeyReused(err):
+		// The key may belong to the refusal of an earlier attempt, which must then be repeated.
 		return q.refuseJob(ctx, req, put, queue.Full)
 	case proposed:
 		return result, err
@@ -32,6 +34,7 @@ func (q *queueAPI) storeJob(ctx context.Context, req *request, put queue.Command
 	default:
 		return queue.Result{}, lacking
 	}
+	// An earlier attempt may have stored the job. Repeating the put fetches its result.
 	if isKeyReused(err) {
 		return q.change(ctx, req, put)
 	}
@@ -40,8 +43,8 @@ func (q *queueAPI) storeJob(ctx context.Context, req *request, put queue.Command
 
 var errNoBytes = errors.New("the queue has had its share of the space")
 
-// admitJob admits a new queue as its caller's, and the bytes of a job as its queue's. It returns fair.ErrNoRoom
-// for the former, and errNoBytes for the latter.
+// admitJob calls propose if there is room for a put. A new queue counts towards the share of its caller, and is refused
+// with fair.ErrNoRoom. The bytes of a job count towards the share of its queue, and are refused with errNoBytes.
 func (q *queueAPI) admitJob(ctx context.Context, user []string, put queue.Command, propose func() error) error {
 	name := put.Queue
 	place := need{gate: &q.queueShares, user: user, cost: 1, name: name, grows: true}
@@ -63,7 +66,8 @@ func (q *queueAPI) admitJob(ctx context.Context, user []string, put queue.Comman
 	})
 }
 
-// refuseJob always returns an error.
+// refuseJob commits the refusal of a put under the request's idempotency key, if there is one. It always returns an
+// error.
 func (q *queueAPI) refuseJob(ctx context.Context, req *request, put queue.Command, why queue.Outcome) (queue.Result, error) {
 	if req.key != "" {
 		if _, err := q.change(ctx, req, put.Refusal()); err != nil {

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// turnTime is how long a worker leaves a job to each idle worker that is ahead of it, up to maxTurns of them.
-	// It covers a commit on a usual card. On a slower one, a second worker proposes in vain.
+	// turnTime is how long a worker leaves a job to each idle worker that is ahead of it, for up to maxTurns such
+	// workers. The time covers a commit on a usual card. With a slower card, a second worker proposes in vain.
 	turnTime = 250 * time.Millisecond
 	maxTurns = 4
 	// clockSlack is added to the pause of a job, in milliseconds. This device only estimates the leader's clock,
@@ -47,6 +47,8 @@ func (q *queueAPI) take(ctx context.Context, req *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Asks must come before hearHolder, which would otherwise take this call as proof that the worker has begun its
+	// job.
 	q.workers.Asks(req.name, held.Token)
 	q.hearHolder(held)
 	// An old state could show a job that is done.
@@ -60,7 +62,7 @@ func (q *queueAPI) take(ctx context.Context, req *request) (any, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case len(jobs) > max(size, 1): // the caller's report would count for jobs that it has not seen
+	case len(jobs) > max(size, 1): // the caller's report would also count for jobs that it has not seen
 		return nil, fail(http.StatusConflict, api.CodeConflict, "this lock has a batch of %d jobs; ask for it again with batch=%d", len(jobs), len(jobs))
 	case size > 0:
 		return lazy(func() (any, error) { return api.Jobs{Jobs: q.describeTaken(jobs)}, nil }), nil
@@ -70,13 +72,18 @@ func (q *queueAPI) take(ctx context.Context, req *request) (any, error) {
 	return lazy(func() (any, error) { return api.Taken{Job: &q.describeTaken(jobs)[0]}, nil }), nil
 }
 
+// awaitJobs returns the jobs that the worker has, and proposes a take when it is the worker's turn. It returns no jobs
+// if none is ready by the time until.
 func (q *queueAPI) awaitJobs(ctx context.Context, req *request, held lock.Held, size int, until time.Time) ([]queue.Job, error) {
 	var readySince time.Time
-	mayEnlist := time.Until(until) > 0 // once in a call, because a full list drops workers
+	// A call enlists its worker only once. A full list of workers drops records, so further takes could go on without
+	// end.
+	mayEnlist := time.Until(until) > 0
 	for {
 		now := max(q.Node.ClusterTime(), clockSlack) - clockSlack
 		p, take := q.workers.Prospect(req.name, held, now)
-		if q.Locks.State().Level() >= lock.LevelBatches { // until then each job comes alone
+		// Below this level, a take gets only one job.
+		if q.Locks.State().Level() >= lock.LevelBatches {
 			take.Batch = uint64(size)
 		}
 		if !q.Locks.State().Holds(held.Name, held.Token) {
@@ -130,7 +137,7 @@ func (q *queueAPI) describeTaken(jobs []queue.Job) []api.Job {
 	return taken
 }
 
-// untilTurn returns how long a worker waits before it proposes a take, or looks again.
+// untilTurn returns how long a worker waits before it proposes a take, or checks the queue again.
 func untilTurn(p queue.Prospect, now raft.Time, readyFor time.Duration) time.Duration {
 	switch {
 	case p.Ready > p.Ahead:
@@ -143,12 +150,14 @@ func untilTurn(p queue.Prospect, now raft.Time, readyFor time.Duration) time.Dur
 	return maxCallTimeout
 }
 
-// untilClusterTime has a lower bound, which spares the processor while cluster time stands still.
+// untilClusterTime returns the time from now until at. The result is at least clockSlack, so that callers do not spin
+// while cluster time stands still.
 func untilClusterTime(at, now raft.Time) time.Duration {
 	return time.Duration(max(at, now+clockSlack)-now) * time.Millisecond
 }
 
-// awaitChange returns nil after a change, or after the time.
+// awaitChange waits until changed is closed or atMost has passed, and returns nil in both cases. It fails if the call
+// ends or the agent stops.
 func (req *request) awaitChange(ctx context.Context, changed <-chan struct{}, atMost time.Duration) error {
 	select {
 	case <-changed:

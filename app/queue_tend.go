@@ -13,11 +13,14 @@ import (
 )
 
 const (
-	// tendPause is the least time between two looks at the queues. A job that ends within it needs no sign of life.
+	// tendPause is the least time between two checks of the queues. A job that ends within this time needs no sign of
+	// life.
 	tendPause = 10 * time.Millisecond
-	// tendRetry is the pause after a proposal has failed, and while something due is for the leader to propose.
+	// tendRetry is the pause after a failed proposal. It is also the least pause while something is due that only the
+	// leader proposes.
 	tendRetry = time.Second
-	// advanceLag leaves a job that is due to the take of an idle worker, which spares a write. It is in milliseconds.
+	// advanceLag is how long a due job is left to the take of an idle worker, in milliseconds. Such a take saves a
+	// write.
 	advanceLag = raft.Time(500)
 	// levelWait is how long a call waits for a level that it can do without.
 	levelWait = 500 * time.Millisecond
@@ -26,10 +29,13 @@ const (
 // workers is the agent's own state for the workers of queues.
 type workers struct {
 	*queue.Witness
-	called wakeup.Signal // by a worker that has a job
+	// called is woken by each call of a worker that has a job.
+	called wakeup.Signal
 
-	used        chan struct{} // one slot, taken by a call on a queue
-	firstTry    chan struct{} // closed once calls no longer wait for the newest rules
+	// used gets an element at the first call on a queue, which starts upgradeOnDemand.
+	used chan struct{}
+	// firstTry is closed by endFirstTry, once calls no longer wait for the newest rules.
+	firstTry    chan struct{}
 	endFirstTry func()
 }
 
@@ -39,8 +45,8 @@ func newWorkers(queues *queue.App) *workers {
 	return w
 }
 
-// upgradeOnDemand raises the level once a program has used a queue, step by step as all members know each level.
-// Until then queues go by the rules that all members have.
+// upgradeOnDemand raises the level once a program has used a queue. It takes one level at a time, as soon as all
+// members know that level. Until then queues follow the rules that all members have.
 func (q *queueAPI) upgradeOnDemand(ctx context.Context) {
 	q.cluster.raiseOnDemand(ctx, lock.LevelWorkers, q.workers.used, func() {})
 	q.cluster.raiseOnDemand(ctx, lock.LevelBatches, always, q.workers.endFirstTry)
@@ -60,7 +66,8 @@ func (q *queueAPI) wantNewestRules(ctx context.Context) {
 	}
 }
 
-// hearHolder notes a call that names a lock. It must come before the call waits for anything.
+// hearHolder notes a call that names a lock as a sign of life. It must run before the call waits for anything, because
+// the call shows only that the holder was alive when the call arrived.
 func (q *queueAPI) hearHolder(held lock.Held) {
 	if q.Queues != nil && q.Locks.State().Holds(held.Name, held.Token) {
 		q.hearWorker(held.Token, q.Store.Applied())
@@ -76,23 +83,27 @@ func (q *queueAPI) hearWorker(token, applied raft.Index) {
 // reportParting tells the cluster which jobs a worker has begun, before the worker releases its lock.
 func (q *queueAPI) reportParting(ctx context.Context, token raft.Index) {
 	if q.Queues != nil {
-		_ = q.proposeOwn(ctx, q.workers.Parting(token)) // without it, the job gets one more attempt
+		// If the report fails, the job only gets one more attempt.
+		_ = q.proposeOwn(ctx, q.workers.Parting(token))
 	}
 }
 
-// tend proposes what no call does: the signs of life of this device's workers, and on the leader what has
-// fallen due. It also follows the clocks of deadlines.
+// tend proposes the commands that no call asks for: the signs of life of this device's workers and, on the leader, the
+// changes that have fallen due. It also follows the clocks of deadlines.
 func (q *queueAPI) tend(ctx context.Context) {
 	for q.Queues != nil && clock.Sleep(ctx, tendPause) {
 		now := q.Node.ClusterTime()
 		commands, nextReport, changed := q.workers.Reports(now)
 		overdue, nextDue := q.Queues.Overdue(max(now, advanceLag) - advanceLag)
+		// Only the leader has a contact of 0. It alone proposes the overdue changes, or every device would write each
+		// of them.
 		if ago, heard := q.Node.LeaderContact(); heard && ago == 0 {
 			commands = append(commands, overdue...)
 		}
 		q.followClocks(ctx)
 		if err := q.proposeOwn(ctx, commands); err != nil {
-			clock.Sleep(ctx, tendRetry) // the findings on the quorum and the cards tell why
+			// The error is not reported, because the findings on the quorum and the cards tell the cause.
+			clock.Sleep(ctx, tendRetry)
 			continue
 		}
 		wait := maxCallTimeout

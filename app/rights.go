@@ -36,15 +36,17 @@ func (req *request) restrict(e endpoint) (endpoint, error) {
 	return restricted, nil
 }
 
-// anyGrant is the right of a call that reveals nothing, or whose handler applies the grant itself.
+// anyGrant allows a call to every grant. It suits calls that reveal nothing, and handlers that apply the grant
+// themselves.
 func anyGrant(*Server, context.Context, *request) error { return nil }
 
-// named returns the right on the key or name in the path.
+// named returns a right that requires r on the key or name in the path.
 func named(r access.Right) right {
 	return func(_ *Server, _ context.Context, req *request) error { return req.may(r, req.name) }
 }
 
-// toChangeKey treats if_index like the comparison of a transaction.
+// toChangeKey requires the right to write a key. With if_index it also requires the right to read, as the comparison of
+// a transaction does.
 func toChangeKey(_ *Server, _ context.Context, req *request) error {
 	if err := req.may(access.Write, req.name); err != nil {
 		return err
@@ -62,7 +64,7 @@ func toPropose(_ *Server, _ context.Context, req *request) error {
 	return nil
 }
 
-// toWatch refuses a watch of commands that would never show one.
+// toWatch refuses a watch of commands if the grant may not see commands, because such a watch would stay empty.
 func toWatch(s *Server, ctx context.Context, req *request) error {
 	if req.query["commands"] == "true" {
 		return toPropose(s, ctx, req)
@@ -70,8 +72,8 @@ func toWatch(s *Server, ctx context.Context, req *request) error {
 	return nil
 }
 
-// toHold is toUseLock, and also allows a session to a grant that has a use for one. No answer reveals the name of
-// another program's session.
+// toHold requires the right on a lock. It allows a session to any grant with queues or keys to write. Sessions need no
+// right by name, because no answer reveals the name of another program's session.
 func toHold(s *Server, ctx context.Context, req *request) error {
 	if !lock.IsSession(req.name) {
 		return toUseLock(s, ctx, req)
@@ -95,7 +97,7 @@ func (req *request) allows(r access.Right, subject string) bool {
 	return grant == nil || grant.Allows(r, subject)
 }
 
-// may is allows with the refusal. For a lock, use mayUseLock.
+// may returns the refusal of a request that lacks a right on a key or a name, or nil. For a lock, use mayUseLock.
 func (req *request) may(r access.Right, subject string) error {
 	switch {
 	case req.allows(r, subject):
@@ -103,13 +105,14 @@ func (req *request) may(r access.Right, subject string) error {
 	case r.OnKeys() && access.Reserved(subject):
 		return req.neverGranted("edgeraft's own keys")
 	}
-	if r.OnKeys() && access.CheckPrefix(subject) != nil { // it looks like a pattern, so only a beginning can be granted
+	// The key looks like a pattern, so the advice can only suggest a prefix of it.
+	if r.OnKeys() && access.CheckPrefix(subject) != nil {
 		subject = "PREFIX"
 	}
 	return req.notGranted("--" + string(r) + " " + format.Word(subject))
 }
 
-// mayUseLock is may for a lock. No grant covers the lock of a service.
+// mayUseLock returns the refusal of a request that may not use a lock, or nil. No grant covers the lock of a service.
 func (s *Server) mayUseLock(ctx context.Context, req *request, name string) error {
 	if req.grant() != nil && s.Services != nil {
 		// An agent that has just started knows no service yet.
@@ -123,7 +126,8 @@ func (s *Server) mayUseLock(ctx context.Context, req *request, name string) erro
 	return req.may(access.Lock, name)
 }
 
-// mayTransact checks both branches, because only the log decides which one applies.
+// mayTransact checks the rights for a transaction. It checks both branches, because only the log decides which branch
+// applies.
 func (req *request) mayTransact(txn kv.Transaction) error {
 	for _, c := range txn.Compare {
 		if err := req.may(access.Read, c.Key); err != nil {
@@ -148,8 +152,8 @@ func (req *request) neverGranted(what string) error {
 		"this socket is limited to the grant %s, and no grant covers %s; use the main socket, as `sudo edgeraft` does", req.grant().Name, what)
 }
 
-// scopedKey returns the stored form of an idempotency key. It is the same for a grant of this name on every
-// device, and hashed so that the name takes none of the key's length.
+// scopedKey returns the stored form of an idempotency key. A grant of the same name gets the same form on every device.
+// The form is a hash, so that the grant's name takes none of the key's length.
 func (req *request) scopedKey(key string) string {
 	grant := req.grant()
 	if grant == nil {

@@ -17,8 +17,8 @@ func (req *request) readable(prefix string) kv.Selection {
 // seesCommands reports whether a watch of the request may show commands.
 func (req *request) seesCommands() bool { return req.grant() == nil || req.grant().Propose }
 
-// visibleStatus returns the part of the status that the request may see. It copies the allowed fields, so a
-// new field is hidden.
+// visibleStatus returns the part of the status that the request may see. It copies the allowed fields, so that a new
+// field is hidden by default.
 func (req *request) visibleStatus(whole api.Status) api.Status {
 	grant := req.grant()
 	if grant == nil {
@@ -39,8 +39,8 @@ func (req *request) visibleStatus(whole api.Status) api.Status {
 	return part
 }
 
-// permittedReport drops what only root's wrappers may report: data, a forced pin, and warnings, which tell an
-// administrator what to type.
+// permittedReport removes from the report of a grant what only root's wrappers may report: data, a forced pin, and
+// warnings. A warning tells an administrator what to type.
 func (req *request) permittedReport(r api.ProgramReport) api.ProgramReport {
 	if req.grant() != nil {
 		r.Data = nil

@@ -12,8 +12,8 @@ import (
 	"github.com/edgeraft/edgeraft/app/lock"
 )
 
-// The session of a grant is stored under a name that has a hash of the grant's name, and one of the program's name
-// for it. So the state tells whose a session is, in every release.
+// scopedSessions matches the stored name of a grant's session. That name has a hash of the grant's name, and a hash of
+// the name that the program chose. So in every release the state tells which grant a session belongs to.
 var scopedSessions = regexp.MustCompile(`^` + lock.SessionPrefix + `grant-([0-9a-f]{24})-[0-9a-f]{24}$`)
 
 func nameHash(name string) string { return fmt.Sprintf("%.12x", sha256.Sum256([]byte(name))) }
@@ -27,8 +27,8 @@ func (req *request) scopedSession(name string) string {
 	return lock.SessionPrefix + "grant-" + nameHash(grant.Name) + "-" + nameHash(name)
 }
 
-// storedLock is heldLock with the name that the state has. Whoever knows the name and the token of a session may use it,
-// at any socket.
+// storedLock returns the lock or session of a request, under the name that the state has for it. Whoever knows the name
+// and the token of a session may use the session, at any socket.
 func (g *gateway) storedLock(ctx context.Context, req *request, name string) (lock.Held, error) {
 	held, err := req.heldLock(name)
 	if err != nil || !lock.IsSession(name) {
@@ -40,12 +40,12 @@ func (g *gateway) storedLock(ctx context.Context, req *request, name string) (lo
 			return lock.Held{}, readFailure(err)
 		}
 	}
-	// A change that is repeated after the end of its session must be the same command.
+	// A session that has ended gets its scoped name, because a repeated change must be the same command as before.
 	held.Name = cmp.Or(g.storedName(held), req.scopedSession(name))
 	return held, nil
 }
 
-// storedName returns "" for a session that the state lacks.
+// storedName returns the name under which the state has a session, or "" if the state lacks the session.
 func (g *gateway) storedName(session lock.Held) string {
 	for _, l := range g.Locks.State().Locks() {
 		if l.Token != session.Token || !lock.IsSession(l.Name) {
@@ -58,7 +58,7 @@ func (g *gateway) storedName(session lock.Held) string {
 	return ""
 }
 
-// EndOrphanedSessions ends this device's sessions whose grant is not among those that grants returns.
+// EndOrphanedSessions ends this device's sessions whose grant no longer exists. grants returns the present grants.
 //
 // A session with a job is left to its TTL, like a lock. Its program relies on that time, and would otherwise work
 // beside its successor.
@@ -68,14 +68,16 @@ func (s *Server) EndOrphanedSessions(ctx context.Context, grants func() (names [
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	if err := s.Node.Barrier(ctx); err != nil { // an old state could lack a job
+	// An old state could lack the job of a session.
+	if err := s.Node.Barrier(ctx); err != nil {
 		return err
 	}
 	return s.Locks.EndSessions(ctx, s.orphanedSessions(grants))
 }
 
 func (s *Server) orphanedSessions(grants func() ([]string, bool)) (orphans []lock.Held) {
-	locks := s.Locks.State().Locks() // first, so that no session is newer than the list of grants
+	// The locks are read before the grants. Otherwise the session of a brand-new grant could look orphaned.
+	locks := s.Locks.State().Locks()
 	names, known := grants()
 	if !known {
 		return nil

@@ -173,16 +173,16 @@ func TestGrantFiltersBeforePaging(t *testing.T) {
 	for _, key := range strings.Fields(".edgeraft/x a b/1 b/2 c d/1 edgeraft/once-failed/x egg z") {
 		main.expect("PUT /v1/kv/"+key+" v", 200, "")
 	}
-	for _, c := range []struct{ read, prefix, want string }{
-		{"", "", ""},
-		{"", "%00", ""},
-		{"b/", "", "b/1 b/2"},
-		{"b/", "b/2", "b/2"},
-		{"b/", "c", ""},
-		{"d/ b/ b/1", "", "b/1 b/2 d/1"},
-		{"e", "", "egg"},
-		{"e .", "edgeraft/", ""},
-		{"e .", ".edgeraft/", ""},
+	for name, c := range map[string]struct{ read, prefix, want string }{
+		"no right to read": {want: ""},
+		"no right to read, with a zero byte as the prefix": {prefix: "%00", want: ""},
+		"one granted prefix":                      {read: "b/", want: "b/1 b/2"},
+		"a list within the grant":                 {read: "b/", prefix: "b/2", want: "b/2"},
+		"a list outside the grant":                {read: "b/", prefix: "c", want: ""},
+		"overlapping prefixes":                    {read: "d/ b/ b/1", want: "b/1 b/2 d/1"},
+		"a prefix that also covers reserved keys": {read: "e", want: "egg"},
+		"a list of reserved keys":                 {read: "e .", prefix: "edgeraft/", want: ""},
+		"a list of hidden keys":                   {read: "e .", prefix: ".edgeraft/", want: ""},
 	} {
 		s := main.limit(access.Grant{Name: "g", Read: strings.Fields(c.read)})
 		var keys []string
@@ -190,7 +190,7 @@ func TestGrantFiltersBeforePaging(t *testing.T) {
 			var page api.List
 			decode(t, s.expect("GET /v1/kv?limit=1&prefix="+c.prefix+"&after="+after, 200, `"applied":9`).body, &page)
 			if len(page.Items) != min(len(c.want), 1) {
-				t.Fatalf("%+v: the page after %q is %+v", c, after, page)
+				t.Fatalf("%s: the page after %q is %+v", name, after, page)
 			}
 			for _, it := range page.Items {
 				keys = append(keys, it.Key)
@@ -200,7 +200,7 @@ func TestGrantFiltersBeforePaging(t *testing.T) {
 			}
 		}
 		if got := strings.Join(keys, " "); got != c.want {
-			t.Errorf("%+v: got %q", c, got)
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
 }

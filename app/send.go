@@ -23,7 +23,7 @@ const (
 	bytesType = "application/octet-stream"
 )
 
-// sending is how far an answer has got.
+// sending is the progress of an answer.
 type sending int
 
 const (
@@ -32,7 +32,8 @@ const (
 	broken         // the answer cannot be completed, so the connection must end
 )
 
-// lazy is a handler's answer that grows with the state. It is made only within the budget, perhaps several times.
+// lazy is a handler's answer that grows with the state. The function is called only within the budget, and perhaps
+// several times.
 type lazy func() (any, error)
 
 func (answer lazy) encode(out *output) error {
@@ -47,7 +48,9 @@ func (answer lazy) encode(out *output) error {
 func (req *request) sendJSON(ctx context.Context, answer any) error {
 	if answer, ok := answer.(lazy); ok {
 		if req.r.Method != http.MethodGet {
-			ctx = req.r.Context() // a refusal would say that nothing was changed
+			// The change is made, so the answer waits for room beyond the call's timeout. A refusal would say that
+			// nothing was changed.
+			ctx = req.r.Context()
 		}
 		return req.sendWhole(ctx, req.budget.state, jsonType, answer.encode)
 	}
@@ -58,7 +61,7 @@ func (req *request) sendJSON(ctx context.Context, answer any) error {
 	return req.sendReady(http.StatusOK, jsonType, out.Bytes())
 }
 
-// sendFailure sends the error as api.Error. It may be long, because it quotes the request.
+// sendFailure sends an error as api.Error. The answer may be long, because it quotes the request.
 func (req *request) sendFailure(err error) {
 	f := failureOf(err)
 	var out output
@@ -68,8 +71,7 @@ func (req *request) sendFailure(err error) {
 	}
 }
 
-// sendReady sends an answer that exists already. Waiting for room would only keep it in memory for longer, and a refusal
-// would say that nothing was changed. So a caller without room is disconnected.
+// sendReady sends an answer that exists already.
 func (req *request) sendReady(status int, contentType string, body []byte) error {
 	req.describe(contentType, len(body))
 	req.w.WriteHeader(status)
@@ -78,6 +80,8 @@ func (req *request) sendReady(status int, contentType string, body []byte) error
 	}
 	room := req.budget.ready.tryTake(req.caller(), len(body))
 	if room == nil {
+		// A caller without room is disconnected. Waiting would only keep the answer in memory for longer, and a refusal
+		// would say that nothing was changed.
 		return req.breakOn(errNoRoom())
 	}
 	defer room.free()
@@ -95,9 +99,9 @@ func (req *request) sendWhole(ctx context.Context, at *workspace, contentType st
 	})
 }
 
-// sendPart sends the next part of an answer, which should have about partBytes. It takes room only while the socket
-// can take the bytes. So a large part is encoded again for each piece, and encode must then append the
-// same bytes, or fail. Once the answer has begun, the end of ctx no longer ends the wait for room.
+// sendPart sends the next part of an answer, which should have about partBytes. It takes room only while the socket can
+// take the bytes. So a large part is encoded again for each piece, and encode must then append the same bytes, or fail.
+// Once the answer has begun, the end of ctx no longer ends the wait for room.
 func (req *request) sendPart(ctx context.Context, encode encoding) error {
 	size := 0
 	for sent := 0; sent == 0 || sent < size; sent += req.pieceBytes() {
@@ -127,7 +131,8 @@ func (req *request) sendPart(ctx context.Context, encode encoding) error {
 	return nil
 }
 
-// sendSized is sendPart for a part with about size bytes of keys and values. A short one waits for nobody.
+// sendSized sends a part with about size bytes of keys and values. A short part is written at once, and a longer part
+// goes through sendPart.
 func (req *request) sendSized(ctx context.Context, size int, encode encoding) error {
 	if size > maxShortPart {
 		return req.sendPart(ctx, encode)
@@ -158,10 +163,12 @@ func (req *request) writeHolding(body []byte, room *claim) error {
 	return nil
 }
 
+// awaitReaderHolding waits until the socket takes a piece. It gives up at the deadline, or after a stallTimeout if
+// another caller needs the room.
 func (req *request) awaitReaderHolding(room *claim, deadline time.Time) error {
 	for time.Now().Before(deadline) {
 		err := req.awaitWritable(stallTimeout)
-		if !errors.Is(err, os.ErrDeadlineExceeded) || room.isInTheWay() {
+		if !errors.Is(err, os.ErrDeadlineExceeded) || room.blocksOthers() {
 			return err
 		}
 	}
@@ -178,7 +185,7 @@ func (req *request) write(part []byte) error {
 	return req.breakOn(err)
 }
 
-// breakOn returns err, and gives the answer up unless it is nil.
+// breakOn returns err. If err is not nil, it also marks the answer as broken.
 func (req *request) breakOn(err error) error {
 	if err != nil {
 		req.sending = broken

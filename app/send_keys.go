@@ -10,13 +10,14 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// itemFraming is about the JSON around a key and its value, in bytes.
+// itemFraming is the approximate size of the JSON around a key and its value, in bytes.
 const itemFraming = 64
 
 // page is the progress of a list, or of the present keys of a watch.
 type page struct {
 	maxItems, maxBytes int
 
+	// items and bytes count what the page has so far, and last is its last key.
 	items, bytes int
 	last         string
 	state        pageState
@@ -63,7 +64,8 @@ type keysEncoding func(out *output, part []kv.Item, after page, now raft.Time) e
 func (s *Server) sendKeys(ctx context.Context, req *request, keys *kv.Cursor, p page, encode keysEncoding) error {
 	for p.state == pageOpen {
 		before := p
-		now := s.Node.ClusterTime() // each encoding of a part must give the same bytes
+		// The time is read once, because each encoding of a part must give the same bytes.
+		now := s.Node.ClusterTime()
 		err := req.sendPart(ctx, func(out *output) error {
 			part, after, err := before.nextPart(keys, min(partBytes, req.pieceBytes()*3/4))
 			if err != nil {

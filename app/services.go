@@ -31,7 +31,8 @@ type Catalog interface {
 	Supervised(name string) bool
 }
 
-// Programs keeps the reports of this device's wrappers.
+// Programs keeps the reports of this device's wrappers. A wrapper is a process that runs a program under a lock, such
+// as the supervisor of a service.
 type Programs interface {
 	// Report stores a report. The caller calls done when the wrapper's call has ended.
 	Report(name string, wrapper, seq uint64, report api.ProgramReport) (done func(), err error)
@@ -46,10 +47,11 @@ type Relay interface {
 	Answer(name string, call uint64, answer []byte, failed bool)
 }
 
-// Arrivals is a Relay that can tell a wrapper of calls, so that it need not wait for each topic.
+// Arrivals is a Relay that can announce calls to a wrapper, so that the wrapper need not wait in one Next for each
+// topic.
 type Arrivals interface {
-	// Arrivals calls tell at once, and whenever calls wait for a Next with their topics. It returns when ctx ends,
-	// or with the error of tell.
+	// Arrivals calls tell at once, and again whenever calls wait for a Next. tell gets the topics of those calls.
+	// Arrivals returns when ctx ends, or with the error of tell.
 	Arrivals(ctx context.Context, name string, tell func(topics []string) error) error
 }
 
@@ -75,7 +77,7 @@ func withServices(serve handler) handler {
 	}
 }
 
-// forRoot returns a handler that refuses other callers than root.
+// forRoot returns a handler that refuses all callers except root.
 func forRoot(serve handler) handler {
 	return func(s *Server, ctx context.Context, req *request) (any, error) {
 		if !req.fromRoot() {
@@ -85,7 +87,7 @@ func forRoot(serve handler) handler {
 	}
 }
 
-// guarded is forRoot for the lock of a supervised service. All callers may use other locks.
+// guarded returns a handler that lets only root use the lock of a supervised service. All callers may use other locks.
 func guarded(serve handler) handler {
 	return func(s *Server, ctx context.Context, req *request) (any, error) {
 		if s.Services != nil && s.Services.Catalog.Supervised(req.name) {

@@ -19,8 +19,10 @@ import (
 type shares struct {
 	keys, sessions, locks fair.Gate
 
-	keysRefusedUntil atomic.Uint64 // a cluster time
-	nextRaise        atomic.Uint64 // the cluster time before which a lack of room does not ask the members again
+	// keysRefusedUntil is the cluster time at which the last program that was refused an idempotency key may find room.
+	keysRefusedUntil atomic.Uint64
+	// nextRaise is the cluster time before which raiseLimits does not ask the members again.
+	nextRaise atomic.Uint64
 }
 
 func newShares() *shares {
@@ -31,19 +33,21 @@ func newShares() *shares {
 	}
 }
 
-// user returns the caller as fair.Claim names it. A grant is one user. At the main socket a user is a process, and
-// its group is its Unix session, which has all the processes of a shell loop or of a systemd service.
+// user returns the caller as fair.Claim names it. A grant is one user. At the main socket a user is a process, and its
+// group is its Unix session, which has all the processes of a shell loop or of a systemd service.
 func (req *request) user() []string {
 	who := req.caller()
 	if req.grant() != nil {
 		return []string{who.String()}
 	}
-	session, _ := unix.Getsid(int(who.process)) // the callers that have ended form one group
+	// Getsid fails for callers that have ended, which then form one group.
+	session, _ := unix.Getsid(int(who.process))
 	return []string{who.String(), strconv.Itoa(session)}
 }
 
-// writer is user with the main socket as a further group. A key outlasts its process, and nothing tells a program that
-// starts again and again from many small ones. So only a bound on all of them keeps room for grants and other devices.
+// writer returns the user for idempotency keys, which has the main socket as a further group. A key outlasts its
+// process, and a program that starts again and again looks like many small programs. So only a bound on the whole
+// socket keeps room for grants and other devices.
 func (req *request) writer() []string {
 	if req.grant() != nil {
 		return req.user()
@@ -56,12 +60,15 @@ type need struct {
 	gate *fair.Gate
 	user []string
 	cost int
-	name string // see fair.Claim
+	// name is the Name of the fair.Claim.
+	name string
 	room func() (free, held int)
-	// exists reports whether the state has what the proposal would add. It then takes no room.
+	// exists reports whether the state has what the proposal would add. Such a proposal takes no room.
 	exists func() bool
-	until  raft.Time // the cluster time up to which it is kept, if that is fixed, or 0
-	grows  bool      // its limit is higher from lock.LevelBatches on
+	// until is the cluster time up to which the room stays taken, or 0 if that time is not fixed.
+	until raft.Time
+	// grows means that the limit of the resource is higher from lock.LevelBatches on.
+	grows bool
 }
 
 // admit calls propose if there is room for the user, and otherwise returns fair.ErrNoRoom.
@@ -72,7 +79,8 @@ func (g *gateway) admit(ctx context.Context, n need, propose func() error) error
 	if err := g.pass(ctx, n, propose); !errors.Is(err, fair.ErrNoRoom) {
 		return err
 	}
-	// An old state could lack the first attempt of a repetition, or the room that has come back.
+	// A refusal needs a current state. An old state could lack the first attempt of a repetition, or room that has been
+	// freed.
 	if err := g.Node.Barrier(ctx); err != nil {
 		return fmt.Errorf("look for room: %v: %w", err, raft.ErrNoLeader) // nothing was proposed
 	}
@@ -84,8 +92,9 @@ func (g *gateway) admit(ctx context.Context, n need, propose func() error) error
 	return err
 }
 
-// raiseLimits reports whether the reserves now lie on top of the limits. After a failure it pauses, because each
-// attempt waits some seconds for a member that is off or older.
+// raiseLimits tries to reach the level at which the reserves lie on top of the limits, and reports whether it did.
+// After a failure it does not try for levelRetry, because each try waits some seconds for a member that is off or
+// older.
 func (g *gateway) raiseLimits(ctx context.Context) bool {
 	if uint64(g.Node.ClusterTime()) < g.shares.nextRaise.Load() {
 		return false
@@ -97,14 +106,16 @@ func (g *gateway) raiseLimits(ctx context.Context) bool {
 	return err == nil
 }
 
-// pass decides by the state that this device has now.
+// pass takes a proposal through its gate, by the state that this device has now.
 func (g *gateway) pass(ctx context.Context, n need, propose func() error) error {
-	var unsureUntil raft.Time // a proposal may take effect after its caller has given up
+	// A proposal may take effect after its caller has given up, so its room stays booked until unsureUntil.
+	var unsureUntil raft.Time
 	var stored bool
 	claim := fair.Claim{User: n.user, Cost: n.cost, Name: n.name, Exists: n.exists, Look: n.room}
 	claim.Lasts = func() bool {
 		now := g.Node.ClusterTime()
-		if stored && n.until != 0 { // spares each call thousands of lookups
+		// A fixed end saves a lookup for each booking, of which there may be thousands.
+		if stored && n.until != 0 {
 			return now <= n.until
 		}
 		stored = n.exists()

@@ -9,7 +9,7 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// mixedNode has a member of an earlier release, until a test upgrades that.
+// mixedNode has a member of an earlier release, until a test sets upgraded.
 type mixedNode struct {
 	*stackedNode
 	upgraded bool
@@ -38,6 +38,7 @@ func TestOneProgramGetsTheReleasedLimitsAfterTheUpgrade(t *testing.T) {
 			}
 			takeAll()
 			takeAll()
+			// The members are asked only at the first refusal, because raiseLimits then pauses for levelRetry.
 			if taken >= released || n.asked != 1 {
 				t.Fatalf("beside an earlier release it got %d, and the members were asked %d times", taken, n.asked)
 			}

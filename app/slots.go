@@ -6,8 +6,8 @@ import (
 	"github.com/edgeraft/edgeraft/app/lock"
 )
 
-// lane is the kind of slot that a call takes. The lanes are apart, so that no other call keeps a holder from renewing
-// its lock. At the main socket, requests and waiters share their slots.
+// lane is the kind of slot that a call takes. The lanes are separate, so that no other call keeps a holder from
+// renewing its lock. At the main socket, requests and waiters share their slots.
 type lane int
 
 const (
@@ -43,7 +43,8 @@ func (req *request) takeSlot(l lane) (free func(), err error) {
 		return nil, tooMany("%d requests are in flight, which is the limit; try again, more slowly", slots.limit)
 	}
 	full := fmt.Sprintf("the grant %s has %d %s, which is its limit", grant.Name, slots.limit, laneContents[l])
-	if l == requestLane || l == renewalLane { // these end by themselves
+	// Such calls end by themselves, so the refusal needs no person and is not shown in the status.
+	if l == requestLane || l == renewalLane {
 		return nil, tooMany("%s; try again, more slowly", full)
 	}
 	err = tooMany("%s; end some, or give programs grants of their own", full)

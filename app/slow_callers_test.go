@@ -190,8 +190,8 @@ func unreadBytes(callers []net.Conn) (total int) {
 	return total
 }
 
-// holdWorkspaces keeps new answers from being made when stalled readers give way. All that is allocated during a
-// collection counts as live, also their garbage.
+// holdWorkspaces keeps new answers from being made when stalled readers give way. Everything that is allocated during a
+// collection counts as live, even the garbage of such answers.
 func (s *socket) holdWorkspaces() (resume func()) {
 	take := func(w *workspace) *claim {
 		turn, err := w.turns.take(s.t.Context(), caller{}, 1)

@@ -8,15 +8,18 @@ import (
 
 // apiSocket has the rights and the capacity of the main socket, or of a limited one.
 type apiSocket struct {
-	grant       *access.Grant // nil at the main socket
+	// grant is nil at the main socket.
+	grant       *access.Grant
 	connections *pool
-	// keptAlive is the number of connections up to which a new one may carry several requests. More idle ones
-	// would leave no place for a renewal.
+	// keptAlive is the number of open connections up to which a new connection may carry several requests. More idle
+	// connections would leave no place for a renewal.
 	keptAlive int
 	slots     [lanes]*pool
 	bodies    *pool
-	relayed   *pool // for the large bodies of relayed calls, which must not hold up changes
-	uploads   *pool // for the bodies of checkpoints, which must not hold up other changes
+	// relayed is the room for large bodies of relayed calls, which must not hold up changes.
+	relayed *pool
+	// uploads is the room for the bodies of checkpoints, which must not hold up other changes.
+	uploads *pool
 }
 
 // socketKey is the key of a limited socket in the context of its requests.
@@ -67,7 +70,7 @@ func (socket *apiSocket) roomFor(e endpoint, length int64) *pool {
 	return socket.bodies
 }
 
-// grant returns nil at the main socket.
+// grant returns the grant of the request's socket, or nil at the main socket.
 func (req *request) grant() *access.Grant { return req.socket.grant }
 
 func (req *request) caller() caller { return req.socket.callerOf(req.process()) }

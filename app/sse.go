@@ -46,7 +46,7 @@ func (req *request) streamCluster() string {
 	return req.text("cluster")
 }
 
-// wasRecovered reports whether a recover has made the cluster, whose log then uses lost indexes again.
+// wasRecovered reports whether the cluster was made by a recovery. The log of such a cluster uses lost indexes again.
 func wasRecovered(cluster string) bool {
 	id, err := raft.ParseClusterID(cluster)
 	return err == nil && id.Recovered()

@@ -7,16 +7,17 @@ import (
 
 // startingNode is a Node whose socket answers before the device can serve calls.
 type startingNode interface {
-	// AwaitStart waits for a device that starts without a person's help. It returns at once on any other.
+	// AwaitStart waits for a device that starts without a person's help. It returns at once on any other device.
 	AwaitStart(ctx context.Context) error
-	// AwaitFounders does the same for a cluster that several devices are founding.
+	// AwaitFounders waits for a cluster that several devices are founding.
 	AwaitFounders(ctx context.Context) error
 }
 
 // awaitStart holds back a call that would wait for a leader a moment later. It does so before the
 // handler runs, because a handler decides by the members and the state, and a starting device has neither.
 func (s *Server) awaitStart(ctx context.Context, e endpoint, req *request) error {
-	if req.query["outbox"] == "true" { // it needs only the card
+	// A put into the outbox needs only the card.
+	if req.query["outbox"] == "true" {
 		return nil
 	}
 	node, starts := s.Node.(startingNode)

@@ -21,15 +21,16 @@ func (f filter) shows(e kv.Event) bool {
 	return f.keys.Has(e.Key)
 }
 
-// unsentEvents is the rest of a batch. One change can have as many events as the state has keys, so they are
-// neither copied nor sent at once.
+// unsentEvents is the rest of the changes that one read has returned. One change can have as many events as the state
+// has keys, so the events are neither copied nor sent at once.
 type unsentEvents struct {
 	changes []kv.Change
-	skip    int // the events of the first change that are done
+	// skip is the number of events of the first change that are done.
+	skip int
 }
 
-// nextPart calls visit for the next events that f shows, and returns their size and what follows them.
-// more means that the change has another such event.
+// nextPart calls visit for the next events that f shows, and returns their size and the remaining events. The argument
+// more tells visit that the same change has another event to show.
 func (u unsentEvents) nextPart(f filter, visit func(c kv.Change, e kv.Event, more bool)) (size int, rest unsentEvents) {
 	for len(u.changes) > 0 && size < partBytes {
 		c := u.changes[0]
@@ -46,13 +47,12 @@ func (u unsentEvents) nextPart(f filter, visit func(c kv.Change, e kv.Event, mor
 	return size, u
 }
 
-// measure is nextPart without a visit.
+// measure returns the results of nextPart without visiting any event.
 func (u unsentEvents) measure(f filter) (size int, rest unsentEvents) {
 	return u.nextPart(f, func(kv.Change, kv.Event, bool) {})
 }
 
-// read returns the next changes. It does not hold them while it waits for a slow caller, because the History may
-// drop them meanwhile.
+// read returns the next changes.
 func (w *keyWatcher) read() (batch[kv.Change], error) {
 	read := w.server.History.read
 	if w.commands {
@@ -62,6 +62,8 @@ func (w *keyWatcher) read() (batch[kv.Change], error) {
 	if size, _ := (unsentEvents{changes: b.changes}).measure(w.filter); size <= maxShortPart {
 		return b, err
 	}
+	// The changes are read again after the wait. Holding them for a slow caller would keep in memory what the History
+	// has dropped meanwhile.
 	if err := w.req.awaitReader(); err != nil {
 		return batch[kv.Change]{}, err
 	}

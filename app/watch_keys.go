@@ -17,21 +17,32 @@ const largeChange = 32 << 10
 // keyWatcher streams the changes of the keys, and the commands.
 type keyWatcher struct {
 	*watcher
-	server   *Server
-	prefix   string
-	filter   filter
-	from     uint64 // 0: only new changes
-	cluster  string // whose index from is; "" if the caller does not say
-	view     string // in which the caller has got the present keys; see viewOf
-	current  bool   // the present keys come first
-	progress bool   // the caller knows the lines that are no changes
-	commands bool   // the caller wants no changes of keys
-	stale    bool   // no leader has to confirm the start
+	server *Server
+	prefix string
+	filter filter
+	// from is the first index to send, or 0 for only new changes.
+	from uint64
+	// cluster is the cluster to which from belongs, or "" if the caller does not say. begin replaces it with the ID
+	// that the stream shows.
+	cluster string
+	// view is the view in which the caller got the present keys. See viewOf.
+	view string
+	// current means that the present keys come first.
+	current bool
+	// progress means that the caller understands lines that are not changes.
+	progress bool
+	// commands means that the caller wants only commands, and no changes of keys.
+	commands bool
+	// stale means that the stream starts without the confirmation of a leader.
+	stale bool
 
-	news     <-chan leaderNews
-	markAt   uint64    // a line of kind current is due when next has reached this index; 0: none is
-	told     uint64    // the caller knows that it has everything before this index
-	toldTime time.Time // of the last line of kind progress
+	news <-chan leaderNews
+	// A line of kind current is due when next has reached markAt. 0 means that no such line is due.
+	markAt uint64
+	// The caller knows that it has all changes before the index told.
+	told uint64
+	// toldTime is when sendMark last sent a line.
+	toldTime time.Time
 }
 
 // watch streams the changes from ?from= on, or the new ones. With ?current=true, the present keys come first.
@@ -117,7 +128,8 @@ func (w *keyWatcher) begin(ctx context.Context, confirmed bool) error {
 		w.view = view
 	}
 	w.cluster = withView(cluster, w.view)
-	// Clients may read an id as a number, so it stays one unless they ask, or an index has had two meanings.
+	// Clients may read the id of an event as a number. So the id names the cluster only if the client asks for more, or
+	// if an index has had two meanings.
 	if cluster != "" && (w.progress || w.view != "" || wasRecovered(cluster)) {
 		w.idSuffix = idSeparator + w.cluster
 	}
@@ -132,7 +144,8 @@ func (w *keyWatcher) begin(ctx context.Context, confirmed bool) error {
 	w.told = w.next
 	switch {
 	case w.progress && w.from == 0 && confirmed:
-		return w.sendMark(api.KindCurrent) // before any change, so that the caller can resume
+		// The mark comes before any change, so that the caller has an index from which to resume.
+		return w.sendMark(api.KindCurrent)
 	case w.progress && w.from == 0:
 		return w.sendMark(api.KindProgress)
 	case w.progress && confirmed:
@@ -142,7 +155,8 @@ func (w *keyWatcher) begin(ctx context.Context, confirmed bool) error {
 }
 
 func (w *keyWatcher) unknownPosition(format string, args ...any) error {
-	// The Python module of release 0.3 sends no User-Agent. It starts over in a new cluster, but only after status 200.
+	// The Python module of release 0.3 sends no User-Agent. That module starts over in a new cluster, but only if the
+	// stream has begun with status 200.
 	if w.req.r.UserAgent() == "" && !w.progress {
 		if err := w.sendHeader(); err != nil {
 			return err

@@ -41,15 +41,17 @@ func TestWatchBeginsAtTheClustersPresent(t *testing.T) {
 		"?current=true":                   {"2 present valve shut", "2 current", "3 put valve new"},
 		"?current=true&consistency=stale": {"1 present valve open", "1 current", "2 put valve new"},
 	} {
-		s := serve(t, limits{}, historyBytes)
-		s.server.Node = lagging{s.node, func() { s.call("PUT", "/v1/kv/valve", "shut") }}
-		s.call("PUT", "/v1/kv/valve", "open")
-		head, r := s.lines("/v1/watch" + query)
-		if stale := strings.Contains(query, "stale"); stale != (head.header.Get(api.HeaderLeaderContact) != "") {
-			t.Errorf("%s: %v", query, head.header)
-		}
-		s.call("PUT", "/v1/kv/valve", "new")
-		expectLines(t, r, want...)
+		t.Run("watch"+query, func(t *testing.T) {
+			s := serve(t, limits{}, historyBytes)
+			s.server.Node = lagging{s.node, func() { s.call("PUT", "/v1/kv/valve", "shut") }}
+			s.call("PUT", "/v1/kv/valve", "open")
+			head, r := s.lines("/v1/watch" + query)
+			if stale := strings.Contains(query, "stale"); stale != (head.header.Get(api.HeaderLeaderContact) != "") {
+				t.Errorf("%s: %v", query, head.header)
+			}
+			s.call("PUT", "/v1/kv/valve", "new")
+			expectLines(t, r, want...)
+		})
 	}
 }
 

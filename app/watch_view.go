@@ -9,9 +9,9 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
-// A view names the keys that a watch at a limited socket shows. A caller that has mirrored the keys of one view
-// cannot resume in another: it would lack keys, or keep ones that are gone. So a watch that begins with the present
-// keys appends its view to the cluster's ID, which clients give back when they resume. The agent stores nothing.
+// A view names the keys that a watch at a limited socket shows. A caller that has mirrored the keys of one view cannot
+// resume in another view: it would lack keys, or keep keys that are gone. So a watch that begins with the present keys
+// appends its view to the cluster's ID, which clients give back when they resume. The agent stores nothing.
 
 // viewOf returns the view of a watch, or "" at the main socket.
 func viewOf(grant *access.Grant, prefix string) string {
@@ -22,7 +22,7 @@ func viewOf(grant *access.Grant, prefix string) string {
 	return fmt.Sprintf("%x", sum[:6])
 }
 
-// withView is the reverse of cutView.
+// withView appends a view to the ID of a cluster, and cutView separates the two again.
 func withView(cluster, view string) string {
 	if cluster == "" || view == "" {
 		return cluster

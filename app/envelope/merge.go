@@ -8,20 +8,23 @@ import (
 // It equals lock.LevelPromises.
 const LevelPromises = 6
 
-// smallUsersPart is the part of the table that a restore keeps free of promises. It covers the spare part and the
+// smallUsersPart makes a restore keep a twelfth of the table free of promised keys. That room covers sparePart and the
 // reserve of the agents.
 const smallUsersPart = 12
 
-// merger adds the keys of another cluster's backup to a table.
+// merger adds the keys of another cluster's backup to a table. A key is promised while its cluster must still remember
+// it (table.promisedFor).
 type merger struct {
-	into     *table
-	commit   raft.Entry
-	added    []record
-	replaced map[digest]bool // the keys of added that the table has already
-	theirs   space           // of all keys that the other cluster had promised
+	into   *table
+	commit raft.Entry
+	added  []record
+	// replaced has the keys of added that the table already has.
+	replaced map[digest]bool
+	// theirs is the space of all keys that the other cluster had promised.
+	theirs space
 }
 
-// newMerger changes nothing. taken is the other cluster's time of the backup.
+// newMerger plans a merge, and changes neither table. taken is the other cluster's time of the backup.
 func newMerger(into, from *table, taken raft.Time, commit raft.Entry) *merger {
 	m := &merger{into: into, commit: commit, added: make([]record, 0, len(from.byKey)), replaced: make(map[digest]bool)}
 	for r := range from.records() {
@@ -29,7 +32,7 @@ func newMerger(into, from *table, taken raft.Time, commit raft.Entry) *merger {
 		if promised {
 			m.theirs.add(r)
 		}
-		next, ok := m.arrival(r, promised)
+		next, ok := m.adoptedRecord(r, promised)
 		if !ok {
 			continue
 		}
@@ -41,16 +44,18 @@ func newMerger(into, from *table, taken raft.Time, commit raft.Entry) *merger {
 	return m
 }
 
-// arrival returns the record that a key of the backup gets in this cluster. ok is false if the present one will do.
-// Two clusters have no common clock, so a promise that was open at the backup begins anew.
-func (m *merger) arrival(r record, promised bool) (_ record, ok bool) {
+// adoptedRecord returns the record that a key of the backup gets in this cluster. ok is false if this cluster's record
+// of the key can stay as it is.
+func (m *merger) adoptedRecord(r record, promised bool) (_ record, ok bool) {
 	switch known := m.into.find(r.key); {
 	case known == nil:
 	case !promised || known.sameUse(r):
 		return record{}, false
 	case m.promised(*known):
-		r = *known // both have promised it, and this cluster's result stands
+		// Both clusters have promised the key, and this cluster's result stands.
+		r = *known
 	}
+	// Two clusters have no common clock, so a promise that was open at the backup begins anew.
 	r.guarded = !promised
 	r.index = m.commit.Index
 	r.term = m.commit.Term
@@ -60,14 +65,15 @@ func (m *merger) arrival(r record, promised bool) (_ record, ok bool) {
 
 func (m *merger) promised(r record) bool { return m.into.promisedFor(&r, m.commit.Time) > 0 }
 
-// sameUse reports whether two records stem from one entry, as in a cluster and the one that was recovered from it.
+// sameUse reports whether two records stem from the same entry. That happens if one cluster was recovered from the
+// other.
 func (r *record) sameUse(other record) bool {
 	other.next = r.next
 	return *r == other
 }
 
-// wait returns the milliseconds until the promised keys of both clusters leave room for small users, or 0. A backup
-// that leaves none by itself may still enter a cluster without promises.
+// wait returns the milliseconds until the promised keys of both clusters leave room for small users, or 0 if they do so
+// now.
 func (m *merger) wait() raft.Time {
 	var used space
 	for _, r := range m.added {
@@ -85,6 +91,8 @@ func (m *merger) wait() raft.Time {
 		}
 	}
 	limits := m.into.limits
+	// The limit is at least what the backup needs. Otherwise a nearly full backup could not even be restored into a
+	// cluster without promises.
 	most := space{
 		keys:  max(limits.Keys-limits.Keys/smallUsersPart, m.theirs.keys),
 		bytes: max(limits.TableBytes-limits.TableBytes/smallUsersPart, m.theirs.bytes),
@@ -96,15 +104,19 @@ func (m *merger) wait() raft.Time {
 			wait = m.into.promisedFor(&r, m.commit.Time)
 		}
 	}
-	if used.exceeds(most) { // this cluster has longer results for common keys
+	// The keys do not fit even after all other promises have ended, because this cluster has longer results for keys
+	// that both clusters know.
+	if used.exceeds(most) {
 		return limits.KeepAtLeast + 1
 	}
 	return wait
 }
 
-// merge changes the table, after wait has returned 0. The oldest keys that may be forgotten make way.
+// merge changes the table. The caller has checked that wait returns 0. To make room, merge drops the oldest keys that
+// may be forgotten.
 func (m *merger) merge() {
 	t := m.into
+	// A since below this index may be an index of the other cluster's log, and proves nothing here.
 	t.floor = m.commit.Index
 	t.forgetIf(func(r record) bool { return m.replaced[r.key] })
 	used := space{keys: len(t.byKey), bytes: t.bytes}
@@ -119,7 +131,8 @@ func (m *merger) merge() {
 		return true
 	}
 	kept := m.added[:0]
-	for _, r := range m.added { // these first, because repetitions of this cluster's keys may be under way
+	// The backup's keys are dropped first, because repetitions of this cluster's keys may be under way.
+	for _, r := range m.added {
 		if !makesWay(r) {
 			kept = append(kept, r)
 		}
@@ -145,8 +158,9 @@ func (s *space) remove(r record) {
 	s.bytes -= r.cost()
 }
 
-// needsMerge reports whether adopt could do harm with the table of a backup. It may drop any key. It also promises
-// the expired keys for another hour, and more of them than the spare part would take the room of programs.
+// needsMerge reports whether table.adopt could do harm with this table of a backup. adopt may drop any key, even a
+// promised one. It also promises the expired keys for another hour, and if they exceed the spare part, they take the
+// room of programs.
 func (t *table) needsMerge(taken raft.Time) bool {
 	expired := 0
 	for r := range t.records() {

@@ -61,7 +61,7 @@ func (p *promiser) use(key string, since raft.Index) Result {
 	return r
 }
 
-// work uses keys of both kinds. Two clusters have some of them in common.
+// work uses keys with and without since. Two clusters that work have some keys in common.
 func (p *promiser) work(rng *rand.Rand, steps int) {
 	for range steps {
 		p.last.Time += raft.Time(rng.IntN(20))
@@ -85,7 +85,7 @@ func (p *promiser) open() map[string]raft.Time {
 	return left
 }
 
-// stage returns the commit.
+// stage stages a backup of another cluster, and returns the command that commits the restore.
 func (p *promiser) stage(from *promiser) []byte {
 	state := from.app.Backup()
 	plan := RestorePlan{ID: RestoreID{byte(p.last.Index)}, Size: len(state), Taken: from.last.Time, Foreign: true}
@@ -174,10 +174,11 @@ func TestOnlyKeysAtRiskAskForTheLevel(t *testing.T) {
 		age   raft.Time
 		want  int
 	}{
-		"with since":   {64, 1, 0, 0},
-		"promised":     {1, 0, KeepAtLeast, LevelPromises},
-		"few expired":  {2, 0, KeepAtLeast + 1, 0},
-		"many expired": {3, 0, KeepAtLeast + 1, LevelPromises},
+		"with since": {keys: 64, since: 1, want: 0},
+		"promised":   {keys: 1, age: KeepAtLeast, want: LevelPromises},
+		// The spare part of a table of 64 keys is 64/sparePart = 2 keys.
+		"few expired":  {keys: 2, age: KeepAtLeast + 1, want: 0},
+		"many expired": {keys: 3, age: KeepAtLeast + 1, want: LevelPromises},
 	} {
 		here := newPromiser(t, Limits{Keys: 64})
 		there := newPromiser(t, Limits{Keys: 64})

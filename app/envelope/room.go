@@ -5,20 +5,22 @@ import (
 )
 
 const (
-	// sparePart is the part of the table that Room leaves to keys with since. In fewer slots they would be
-	// forgotten before their first repetition.
+	// sparePart makes Room leave 1/32 of the table to keys with since. With less room, such keys would be forgotten
+	// before their first repetition.
 	sparePart = 32
-	// periods is the number of steps in which Room sees KeepAtLeast pass.
+	// periods is the number of intervals into which Room divides KeepAtLeast.
 	periods = 120
 )
 
-// promises counts the keys without since whose time is over at about the same moment. No command depends on it.
+// promises counts the keys without since that may be forgotten from the time end on. The counts never decide the result
+// of a command.
 type promises struct {
 	end         raft.Time
 	keys, bytes int
 }
 
-// countPromise needs no counterpart, because the record stays until its time is over.
+// countPromise counts a record that must be kept. Nothing is ever subtracted, because the record stays until its period
+// has ended.
 func (t *table) countPromise(r *record) {
 	length := t.limits.KeepAtLeast/periods + 1
 	period := (r.time+t.limits.KeepAtLeast)/length + 1

@@ -1,11 +1,13 @@
 // Package stamp proves that a deadline has not passed, without a wall clock.
 //
-// Cluster time cannot do that. It never runs ahead, but it loses an unknown time in an outage. So a deadline is a Stamp:
-// a time on the clock that counts since one boot of one device. Another device asks for that clock, and takes the answer
-// as if it had been read when the question left. That errs only towards too late. From then on it follows the clock
-// with its own, also after its device has died, and can answer others in the same way.
+// Cluster time cannot give that proof. It never runs ahead, but it loses an unknown time in an outage. So a deadline is
+// a Stamp: a time on the clock that counts since one boot of one device. Another device asks for that clock, and treats
+// the answer as if the clock had been read when the question left. So a deadline may seem to have passed too early, but
+// never too late. From then on the asking device follows the clock with its own clock, even after the first device has
+// died, and can answer other devices in the same way.
 //
-// A clock is unknown once every device that followed it has restarted. No deadline on it is known to be ahead then.
+// A clock is unknown once every device that followed it has restarted. No deadline on such a clock is known to be
+// ahead.
 package stamp
 
 import (
@@ -44,7 +46,7 @@ type Book struct {
 	readings map[Clock]reading
 }
 
-// reading says that a clock showed at most shown when the own clock showed at.
+// reading says that another device's clock showed at most the time shown when this device's clock showed the time at.
 type reading struct{ shown, at raft.Time }
 
 // NewBook returns a Book that knows only its own clock.
@@ -69,7 +71,8 @@ func (b *Book) IsAhead(s Stamp, now raft.Time) bool {
 	return known && latest.Time < s.Time
 }
 
-// Answer returns the own time, followed by the latest time of the wanted clock if that is known.
+// Answer returns the time of this device's clock, followed by the latest time of the wanted clock if that clock is
+// known.
 func (b *Book) Answer(wanted Clock, now raft.Time) []Stamp {
 	answer := []Stamp{{b.own, now}}
 	if latest, known := b.Latest(wanted, now); known {
@@ -78,10 +81,11 @@ func (b *Book) Answer(wanted Clock, now raft.Time) []Stamp {
 	return answer
 }
 
-// Learn takes the Answer of another device to a question that left at the time asked. A device's word on its own clock
-// replaces all others, because a time service may have slewed that clock. Hearsay only fills a gap.
+// Learn takes the Answer of another device to a question that left at the time asked.
 func (b *Book) Learn(answer []Stamp, asked raft.Time) {
 	for i, s := range answer {
+		// A device's reading of its own clock replaces any earlier reading, because a time service may have slewed that
+		// clock. A second-hand reading only fills a gap.
 		if _, known := b.readings[s.Clock]; i == 0 || !known {
 			b.readings[s.Clock] = reading{shown: s.Time, at: asked}
 		}

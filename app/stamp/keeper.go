@@ -26,8 +26,9 @@ type Peers interface {
 }
 
 type question struct {
-	Wanted  Clock `cbor:"1,keyasint,omitempty"`
-	AskBack bool  `cbor:"2,keyasint,omitempty"` // read the caller's clock before you answer
+	Wanted Clock `cbor:"1,keyasint,omitempty"`
+	// AskBack makes the peer read the caller's clock before it answers.
+	AskBack bool `cbor:"2,keyasint,omitempty"`
 }
 
 // Keeper fills the Book of a device by calls to its peers. Any goroutine may call its methods.
@@ -36,9 +37,10 @@ type Keeper struct {
 	now   func() raft.Time
 	peers Peers
 
-	mu     sync.Mutex
-	book   *Book
-	rounds map[Clock]round // those of the last askEvery
+	mu   sync.Mutex
+	book *Book
+	// rounds has the rounds that began within the last askEvery.
+	rounds map[Clock]round
 }
 
 // round is one question to all peers.
@@ -63,7 +65,8 @@ func (k *Keeper) SurelyPassed(since Stamp) raft.Time {
 	return max(k.now(), since.Time) - since.Time
 }
 
-// Share has the peers read this device's clock, so that its deadlines outlast it. It waits for half of them.
+// Share has the peers read this device's clock, so that its deadlines outlast the device. Share waits for half of the
+// peers.
 func (k *Keeper) Share(ctx context.Context) {
 	select {
 	case <-k.askAll(ctx, k.own, func(answers, peers int) bool { return 2*answers >= peers }):
@@ -71,19 +74,22 @@ func (k *Keeper) Share(ctx context.Context) {
 	}
 }
 
-// Follow begins to ask for a clock that is unknown here, so that it outlasts the devices that know it.
+// Follow begins to ask for a clock that is unknown here, so that the clock stays known after the devices that know it
+// are gone.
 func (k *Keeper) Follow(ctx context.Context, c Clock) {
 	if !k.knows(c) {
 		k.askFor(ctx, c)
 	}
 }
 
-// IsAhead reports whether a time is known to lie in the future. It asks the peers before it says no.
+// IsAhead reports whether a time is known to lie in the future. It asks the peers before it returns false for another
+// device's clock.
 func (k *Keeper) IsAhead(ctx context.Context, s Stamp) (bool, error) {
 	if ahead := k.isAhead(s); ahead || s.Clock == k.own {
 		return ahead, nil
 	}
-	for range 2 { // the first round may have begun while this device was cut off
+	// Two rounds are needed, because the first may have begun while this device was cut off.
+	for range 2 {
 		select {
 		case <-k.askFor(ctx, s.Clock):
 		case <-ctx.Done():
@@ -106,14 +112,15 @@ func (k *Keeper) knows(c Clock) bool {
 	return known
 }
 
-// askFor settles with the first word on an unknown clock. For a known one, any peer may be the one that knows better.
+// askFor asks the peers about a clock. For an unknown clock, the channel is closed at the first reading. For a known
+// clock all answers are awaited, because any peer may have a better reading.
 func (k *Keeper) askFor(ctx context.Context, c Clock) <-chan struct{} {
 	wasKnown := k.knows(c)
 	return k.askAll(ctx, c, func(int, int) bool { return !wasKnown && k.knows(c) })
 }
 
-// askAll begins a round about a clock, or joins the last one. The channel is closed when the answers are enough, or
-// when no more will come. A round that has reached less than half of the peers is not joined later.
+// askAll begins a round about a clock, or joins the last round. The channel is closed when the answers are enough, or
+// when no more will come.
 func (k *Keeper) askAll(ctx context.Context, c Clock, enough func(answers, peers int) bool) <-chan struct{} {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -127,7 +134,8 @@ func (k *Keeper) askAll(ctx context.Context, c Clock, enough func(answers, peers
 	k.rounds[c] = round{began: now, settled: settled}
 	go func() {
 		defer settle()
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout) // later callers share the round
+		// The round outlives the caller's context, because later callers share the round.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
 		defer cancel()
 		peers := k.peers.Others(ctx)
 		results := make(chan error, len(peers))
@@ -143,6 +151,7 @@ func (k *Keeper) askAll(ctx context.Context, c Clock, enough func(answers, peers
 				settle()
 			}
 		}
+		// A round that has reached less than half of the peers is forgotten, so that the next caller asks again.
 		if 2*answers < len(peers) {
 			k.mu.Lock()
 			defer k.mu.Unlock()
@@ -157,6 +166,8 @@ func (k *Keeper) ask(ctx context.Context, peer raft.NodeID, q question) error {
 	if err != nil {
 		return fmt.Errorf("encode a question for the time: %w", err)
 	}
+	// The time is read before the call. A later time would make the peer's clock seem earlier than it is, and a passed
+	// deadline could seem ahead.
 	asked := k.now()
 	body, err = k.peers.Call(ctx, peer, body)
 	if err != nil {

@@ -84,6 +84,7 @@ func TestBookAllowsForDriftAndForgetsTheOldest(t *testing.T) {
 	if _, known := b.Latest(1, day); known {
 		t.Error("the oldest clock is still known")
 	}
+	// driftShare allows for 17.28 s of drift in a day.
 	if b.IsAhead(Stamp{2, day + 17_000}, day) || !b.IsAhead(Stamp{2, day + 18_000}, day) {
 		t.Error(b.Latest(2, day))
 	}

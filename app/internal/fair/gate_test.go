@@ -43,8 +43,10 @@ func TestEndlessNewUsersStayWithinTheirOutermostGroup(t *testing.T) {
 	for i := range Keys.Reserve {
 		_ = g.Pass(t.Context(), claimOn(&free, fmt.Sprint(i), fmt.Sprint(i), "socket"), func() error { free.Add(-1); return nil })
 	}
+	// The factor is 16 for a user, 4 for its group, and 1 for the socket. So the socket must leave free as much as it
+	// holds, which is half of the reserve.
 	if left := int(free.Load()); left != Keys.Reserve/2 {
-		t.Errorf("%d are left", left)
+		t.Errorf("%d are left, want half of the reserve", left)
 	}
 }
 
@@ -75,7 +77,7 @@ func TestProposalsInFlightLeaveTheReserve(t *testing.T) {
 	}
 }
 
-// stalled is a device whose proposals land when the test says so.
+// stalled is a device whose proposals end when the test closes land.
 type stalled struct {
 	Gate
 	free, proposed atomic.Int64
@@ -104,6 +106,7 @@ func (s *stalled) start(ctx context.Context, c Claim) <-chan error {
 
 func TestDelayedProposalsTakeOnlyAShare(t *testing.T) {
 	for _, p := range []Pool{Keys, Sessions, Locks, Objects, Queues, JobBytes} {
+		// One user may take at most a third of the reserve, and a hundred users at most half.
 		for users, part := range map[int]int{1: 3, 100: 2} {
 			testenv.Bubble(t, func(t *testing.T) {
 				s := newStalled(p)
@@ -141,10 +144,12 @@ func TestOnlyTheGreedyUserWaitsForItsTurn(t *testing.T) {
 		for i := range 50 {
 			put(t.Context(), "greedy", fmt.Sprint(i))
 		}
+		// One user may have Queues.Reserve/inFlightWeight = 2 proposals in flight.
 		expectProposed(2)
 		for range 10 {
 			put(t.Context(), "small", "one queue")
 		}
+		// All ten puts of the small user add the same queue, so none of them waits.
 		expectProposed(12)
 		brief, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -152,6 +157,7 @@ func TestOnlyTheGreedyUserWaitsForItsTurn(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 		close(s.land)
+		// All 50 + 10 puts are proposed in the end. Only the late put has given up.
 		expectProposed(60)
 	})
 }
