@@ -27,7 +27,7 @@ var simCalls = map[string]func(*simCluster){
 	"renewal at a follower":    func(c *simCluster) { c.must(c.members[1].Barrier(c.t.Context())) },
 }
 
-// loseEachPacket repeats a call, and loses another one of its packets each time.
+// loseEachPacket repeats a call, and loses a different packet of the call each time.
 func loseEachPacket(c *simCluster, name string, call func(*simCluster)) {
 	roundTrip := 2 * c.Delay
 	plain, packets := c.measure(0, call)
@@ -35,6 +35,7 @@ func loseEachPacket(c *simCluster, name string, call func(*simCluster)) {
 	for lost := 1; lost <= packets; lost++ {
 		took, _ := c.measure(lost, call)
 		worst = max(worst, took-plain)
+		// A loss may cost the time of roundTrip.timeout, and a millisecond more.
 		if took-plain > roundTrip+max(roundTrip/8, timerSlack)+maxAckDelay+time.Millisecond {
 			c.t.Errorf("%s takes %v, but %v without packet %d of %d", name, plain, took, lost, packets)
 		}
@@ -98,10 +99,11 @@ func TestPacketsWithoutLoss(t *testing.T) {
 		call   func(*simCluster)
 		most   int
 	}{
-		"a lone write":               {false, simCalls["write at the leader"], 9},
-		"a lone write at a broker":   {true, simCalls["write at the leader"], 6},
-		"a lone write at a follower": {false, simCalls["write at a follower"], 10},
-		"ten heartbeats":             {false, idle, 10 * 4},
+		"a lone write":               {call: simCalls["write at the leader"], most: 9},
+		"a lone write at a broker":   {broker: true, call: simCalls["write at the leader"], most: 6},
+		"a lone write at a follower": {call: simCalls["write at a follower"], most: 10},
+		// Each heartbeat is a request and an answer for each of the two followers.
+		"ten heartbeats": {call: idle, most: 10 * 4},
 	} {
 		testenv.Bubble(t, func(t *testing.T) {
 			c := newSimCluster(t, &simlan.LAN{Broker: x.broker, Delay: time.Millisecond}, fastFlush)
@@ -136,35 +138,43 @@ func awaited(m raft.Message) raft.Message {
 func loseFirst(number int) bool { return number == 1 }
 
 func TestVoteWaitsForNoLostMessage(t *testing.T) {
-	for _, lost := range []raft.Message{note(alice, bob, 1), large(alice, bob, 10, 1), large(alice, bob, 100_000, 1)} {
-		testenv.Bubble(t, func(t *testing.T) {
-			lan := &simlan.LAN{Delay: time.Millisecond}
-			a, b := simPair(t, lan)
-			lan.Begin(loseFirst)
-			a.Send(awaited(lost))
-			time.Sleep(time.Microsecond)
-			vote := raft.Message{From: alice, To: bob, Term: 1, Body: raft.VoteRequest{}}
-			began := time.Now()
-			a.Send(awaited(vote))
-			wantSame(t, receive(t, b), vote)
-			if took := time.Since(began); took != lan.Delay {
-				t.Errorf("behind a lost %T the vote took %v", lost.Body, took)
-			}
-			wantSame(t, receive(t, b), lost)
+	for name, lost := range map[string]raft.Message{
+		"an unordered message": note(alice, bob, 1),
+		"a short entry":        large(alice, bob, 10, 1),
+		"a long entry":         large(alice, bob, 100_000, 1),
+	} {
+		t.Run(name, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
+				lan := &simlan.LAN{Delay: time.Millisecond}
+				a, b := simPair(t, lan)
+				lan.Begin(loseFirst)
+				a.Send(awaited(lost))
+				time.Sleep(time.Microsecond)
+				vote := raft.Message{From: alice, To: bob, Term: 1, Body: raft.VoteRequest{}}
+				began := time.Now()
+				a.Send(awaited(vote))
+				wantSame(t, receive(t, b), vote)
+				if took := time.Since(began); took != lan.Delay {
+					t.Errorf("behind a lost %T the vote took %v", lost.Body, took)
+				}
+				wantSame(t, receive(t, b), lost)
+			})
 		})
 	}
 }
 
 func TestOffersOutlastLostPackets(t *testing.T) {
 	for first := range 16 {
-		testenv.Bubble(t, func(t *testing.T) {
-			lan := &simlan.LAN{Delay: time.Millisecond}
-			began := time.Now()
-			lan.Begin(func(number int) bool { return number > first && time.Since(began) < heartbeat })
-			a, b := simPair(t, lan)
-			lan.Begin(loseFirst)
-			a.Send(awaited(note(alice, bob, 1)))
-			receiveNote(t, b, 1)
+		t.Run(fmt.Sprint("loss after packet ", first), func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
+				lan := &simlan.LAN{Delay: time.Millisecond}
+				began := time.Now()
+				lan.Begin(func(number int) bool { return number > first && time.Since(began) < heartbeat })
+				a, b := simPair(t, lan)
+				lan.Begin(loseFirst)
+				a.Send(awaited(note(alice, bob, 1)))
+				receiveNote(t, b, 1)
+			})
 		})
 	}
 }

@@ -1,9 +1,10 @@
 package comms
 
-// backlog has the sizes of the last messages that were put into the channel of Received. The length of
-// the channel tells how many of them still wait.
+// backlog has the sizes of the last messages that were put into the channel of Received. The length of the channel
+// tells how many of these messages still wait.
 type backlog struct {
-	sizes [maxReceived]int32 // a ring
+	// sizes is a ring, in which add writes the element next.
+	sizes [maxReceived]int32
 	next  int
 }
 

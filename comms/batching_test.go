@@ -26,6 +26,8 @@ func TestBatchesPauseLongerAfterEachFailure(t *testing.T) {
 		return pause
 	}
 	const all, half = batchSample, batchSample / 2
+	// The pause starts at firstBatchPause, grows by batchBackoff up to maxBatchPause, and starts anew after a good
+	// sample.
 	for i, step := range []struct{ lost, seconds int }{
 		{half, 0}, {half + 1, 2}, {all, 8}, {all, 32}, {all, 128}, {all, 512}, {all, 600}, {all, 600}, {0, 0}, {all, 2},
 	} {

@@ -12,22 +12,29 @@ import (
 // batch has the packets of one burst.
 type batch struct {
 	pieces []outPiece
-	plain  []byte // the pieces with their headers, one after the other
-	sealed []byte // the packets, one after the other
-	size   int    // the length of each packet except the last
-	sent   int    // bytes of sealed
-	to     netip.AddrPort
-	singly bool // the packets must not leave as a batch
+	// plain has the pieces with their headers, one after the other.
+	plain []byte
+	// sealed has the encrypted packets, one after the other.
+	sealed []byte
+	// size is the length of each packet except the last.
+	size int
+	// sent is the number of bytes of sealed that have left.
+	sent int
+	to   netip.AddrPort
+	// singly means that the packets must leave one by one, and not as a batch.
+	singly bool
 }
 
 var batches = sync.Pool{New: func() any { return new(batch) }}
 
 func (b *batch) release() {
-	clear(b.pieces) // they would keep their messages in memory
+	// Pieces in a pooled buffer would keep their messages in memory.
+	clear(b.pieces)
 	batches.Put(b)
 }
 
-// copyPieces fills plain. The caller holds mu, because an ack returns a message to its owner, who may overwrite it.
+// copyPieces fills plain. The caller holds mu, because an ack returns a message to its owner, who may then overwrite
+// the message.
 func (b *batch) copyPieces() {
 	b.plain = b.plain[:0]
 	for _, x := range b.pieces {
@@ -67,6 +74,7 @@ func (c *Comms) sendBurst(p *peer, s *scratch, now time.Time) {
 		b.release()
 		return
 	}
+	// The link has no room, so the rest of the burst is tried again after roomWait.
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p.stalled = b
@@ -74,8 +82,8 @@ func (c *Comms) sendBurst(p *peer, s *scratch, now time.Time) {
 	c.wakeAt(p, now.Add(roomWait), now)
 }
 
-// sealBurst encrypts the pieces for the first of the targets. The others are candidates, and get only
-// the last piece: its ack shows where the device is.
+// sealBurst encrypts the pieces for the first of the targets. The other targets are candidate addresses, and get only
+// the last piece, whose ack shows where the device is.
 func (c *Comms) sealBurst(b *batch, to raft.NodeID, targets []netip.AddrPort) {
 	l := c.addressed
 	b.sealed = b.sealed[:0]
@@ -98,7 +106,9 @@ func (c *Comms) sealBurst(b *batch, to raft.NodeID, targets []netip.AddrPort) {
 		}
 		packet := b.sealed[start:]
 		var singly []netip.AddrPort
-		if len(packet) != seal.Overhead+len(plain) { // the piece waits for a session, to which this packet leads
+		// There is no session yet. The sealer holds the piece back, and this packet starts the session, so it cannot be
+		// part of the batch.
+		if len(packet) != seal.Overhead+len(plain) {
 			b.sealed = b.sealed[:start]
 			singly = targets
 		} else if x.wantsAck {

@@ -2,31 +2,40 @@ package comms
 
 import "github.com/edgeraft/edgeraft/raft"
 
-// carriage is the way in which a Raft message travels over the link with addresses.
-type carriage uint8
+// deliveryMode is the way in which a Raft message travels over the link with addresses.
+type deliveryMode uint8
 
 const (
-	sentOnce       carriage = iota // outside of the flow
-	sentInOrder                    // in laneRaft
-	sentUnordered                  // in laneUnordered if that takes it now, and otherwise once
-	sentOvertaking                 // a heartbeat that leaves laneRaft behind
+	// A message that is sentOnce travels outside of the flow, and is not repeated.
+	sentOnce deliveryMode = iota
+	// A message that is sentInOrder travels in laneRaft.
+	sentInOrder
+	// A message that is sentUnordered travels in laneUnordered if that lane takes it now, and is otherwise sent once.
+	sentUnordered
+	// A heartbeat that is sentOvertaking passes the messages that wait in laneRaft.
+	sentOvertaking
 )
 
-// flowState is what decides on the carriage of a message, besides the message itself.
+// flowState has the facts that decide on the deliveryMode of a message, besides the message itself.
 type flowState struct {
-	long    bool // the message needs more than one packet
-	repeats bool // laneRaft takes short messages
-	paced   bool // it has messages that pass through the window
-	stuck   bool // its messages have waited for so long that the follower could start an election
+	// long means that the message needs more than one packet.
+	long bool
+	// repeats means that laneRaft takes short messages.
+	repeats bool
+	// paced means that laneRaft has messages that pass through the window.
+	paced bool
+	// stuck means that the messages of laneRaft have waited for so long that the follower could start an election.
+	stuck bool
 }
 
-// carriageOf decides how a message travels to a device that takes pieces.
-func carriageOf(m raft.Message, f flowState) carriage {
+// deliveryModeOf decides how a message travels to a device that takes pieces.
+func deliveryModeOf(m raft.Message, f flowState) deliveryMode {
 	switch {
 	case f.long:
 		return sentInOrder
 	case isHeartbeat(m) && f.stuck:
 		return sentOvertaking
+	// Outside of the lane, even a message that nobody awaits would overtake the entries that wait for the window.
 	case needsOrder(m) && f.paced:
 		return sentInOrder
 	case !m.Awaited:
@@ -39,9 +48,9 @@ func carriageOf(m raft.Message, f flowState) carriage {
 	return sentOnce
 }
 
-// needsOrder reports whether a message must not overtake earlier ones. A follower rejects entries and
-// heartbeats that arrive before earlier entries, and then gets all of them again. It also drops a piece of
-// a snapshot that comes early, and a leader takes each answer to a piece for the newest one.
+// needsOrder reports whether a message must not overtake earlier messages. A follower rejects entries and heartbeats
+// that arrive before earlier entries, and then gets all of them again. It also drops a piece of a snapshot that comes
+// early, and a leader treats each answer to a piece as the newest answer.
 func needsOrder(m raft.Message) bool {
 	switch m.Body.(type) {
 	case raft.AppendRequest, raft.SnapshotRequest, raft.SnapshotResponse:

@@ -5,14 +5,15 @@ import (
 	"time"
 )
 
-// The length of a delayed ack without its bits, and with all of them.
+// delayedAckHeader is the length of a delayed ack without its bitmap, and maxDelayedAck is the length with the whole
+// bitmap.
 const (
 	delayedAckHeader = 1 + 4 + 2 + 1
 	maxDelayedAck    = delayedAckHeader + ackSpan/8
 )
 
-// appendDelayedAck appends a packet of kindDelayedAck, to which the caller may append a piece. Most short
-// messages carry one, so it leaves out the bytes that repeat: without loss, a single one remains.
+// appendDelayedAck appends a packet of kindDelayedAck, to which the caller may append a piece. Most short messages
+// carry such an ack, so equal bytes at the end of the bitmap are sent only once. Without loss, a single byte remains.
 func appendDelayedAck(dst []byte, a ack, delay time.Duration) []byte {
 	var bits [ackSpan / 8]byte
 	for age := range uint32(ackSpan) {
@@ -24,7 +25,8 @@ func appendDelayedAck(dst []byte, a ack, delay time.Duration) []byte {
 	for length > 1 && bits[length-1] == bits[length-2] {
 		length--
 	}
-	delay = min(max(delay, 0), maxAckDelay) // any more was not intended, so it stays a part of the round trip
+	// Any longer delay was not intended, so it stays a part of the measured round trip.
+	delay = min(max(delay, 0), maxAckDelay)
 	dst = binary.BigEndian.AppendUint32(append(dst, kindDelayedAck), a.newest)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(delay.Microseconds()))
 	return append(append(dst, byte(length)), bits[:length]...)

@@ -13,14 +13,20 @@ import (
 // flows has the flows to and from a device, on the link with addresses. Comms.mu guards it.
 type flows struct {
 	offers
-	silent      bool      // the flow has timed out, and no packet has arrived since
-	confirmedAt time.Time // the last call of confirmer.Confirm
+	// silent means that the flow has timed out, and that no packet has arrived since. sendBurst sets it, and
+	// recordSession clears it.
+	silent bool
+	// confirmedAt is the time of the last call of confirmer.Confirm.
+	confirmedAt time.Time
 
-	out     *outflow
-	in      inflow
-	stalled *batch      // a burst for which the link had no room
-	timer   *time.Timer // starts the sender at the next deadline; nil before its first use
-	ready   bool        // out may have something to send
+	out *outflow
+	in  inflow
+	// stalled is a burst for which the link had no room, or nil.
+	stalled *batch
+	// timer starts the sender at the next deadline. It is nil before its first use.
+	timer *time.Timer
+	// ready means that out may have something to send.
+	ready bool
 }
 
 func newFlows() flows { return flows{out: newOutflow(rand.Uint32())} }
@@ -42,14 +48,14 @@ func (c *Comms) takesShort(p *peer, in lane) bool {
 	case p.support < takesShortPieces || p.silent:
 		return false
 	case p.out.roundTrip.exceeds(c.cfg.AnswerTimeout / 2):
-		// The link is congested, or so long that a heartbeat makes up for a loss almost as soon. Acks would
-		// only add to its load. One piece at a time goes on measuring it.
+		// The link is congested, or so long that a heartbeat makes up for a loss almost as soon as a repetition. Acks
+		// would only add to the load. One piece at a time still measures the round trip.
 		return in == laneUnordered && !p.out.busy()
 	}
 	return true
 }
 
-// pieceSize returns the most data of a piece, in bytes.
+// pieceSize returns the largest size of a piece's data, in bytes.
 func (c *Comms) pieceSize() int { return min(c.addressed.maxPlain()-pieceHeader, math.MaxUint16) }
 
 // addToFlow queues a message in the flow to a device. The caller holds mu, and starts the sender.
@@ -63,11 +69,11 @@ func (c *Comms) addToFlow(p *peer, in lane, t *transfer, now time.Time) {
 	p.ready = true
 }
 
-// sendInFlow sends a Raft message over the link with addresses if the flow has a say in it, and reports
-// whether it did. plain is the packet of the message.
+// sendInFlow sends a Raft message over the link with addresses, and reports whether it did. If not, the caller has to
+// send the message once. plain is the packet of the message.
 func (c *Comms) sendInFlow(p *peer, s *scratch, m outgoing, plain []byte, now time.Time) bool {
 	body := plain[1:]
-	switch c.chooseCarriage(p, m, len(body), now) {
+	switch c.chooseDeliveryMode(p, m, len(body), now) {
 	case sentInOrder:
 		if !c.sendShort(p, s, laneRaft, body, now) {
 			c.mu.Lock()
@@ -85,15 +91,15 @@ func (c *Comms) sendInFlow(p *peer, s *scratch, m outgoing, plain []byte, now ti
 	}
 }
 
-// chooseCarriage returns the carriage of a message that has size bytes when it is encoded.
-func (c *Comms) chooseCarriage(p *peer, m outgoing, size int, now time.Time) carriage {
+// chooseDeliveryMode returns the deliveryMode of a message that has size bytes when it is encoded.
+func (c *Comms) chooseDeliveryMode(p *peer, m outgoing, size int, now time.Time) deliveryMode {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.flowsOver(p, m.use) {
 		return sentOnce
 	}
 	waited, busy := p.out.waiting(laneRaft, now)
-	return carriageOf(m.Message, flowState{
+	return deliveryModeOf(m.Message, flowState{
 		long:    size > c.pieceSize(),
 		repeats: c.takesShort(p, laneRaft),
 		paced:   p.out.paces(laneRaft),
@@ -116,7 +122,8 @@ func (c *Comms) sendShort(p *peer, s *scratch, in lane, body []byte, now time.Ti
 func (c *Comms) packShort(p *peer, s *scratch, in lane, body []byte, now time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.takesShort(p, in) || p.stalled != nil { // a stalled burst would count as lost if a piece overtook it
+	// A stalled burst would count as lost if this piece overtook it.
+	if !c.takesShort(p, in) || p.stalled != nil {
 		return false
 	}
 	x, ok := p.out.addShort(in, &transfer{body: body, size: c.pieceSize()}, now)
@@ -132,8 +139,8 @@ func (c *Comms) packShort(p *peer, s *scratch, in lane, body []byte, now time.Ti
 	return true
 }
 
-// sendOvertaking sends a heartbeat past the messages in laneRaft. As a piece it also draws an ack, which
-// shows whether they are lost.
+// sendOvertaking sends a heartbeat past the messages in laneRaft. If the heartbeat travels as a piece, its ack also
+// shows whether those messages are lost.
 func (c *Comms) sendOvertaking(p *peer, s *scratch, heartbeat raft.Message, now time.Time) {
 	plain, err := wire.AppendMessage([]byte{kindMessage}, overtaking(heartbeat))
 	if err != nil {

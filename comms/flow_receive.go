@@ -13,7 +13,7 @@ func (c *Comms) receiveFlow(l *link, from raft.NodeID, plain []byte, now time.Ti
 	}
 	p := c.recordFlow(from)
 	if p == nil {
-		return noDrop // recordSource has counted it
+		return noDrop // recordSource has counted the packet
 	}
 	switch plain[0] {
 	case kindOffer:
@@ -70,7 +70,9 @@ func (c *Comms) receivePiece(p *peer, plain []byte, now time.Time) drop {
 		c.schedule(p, now)
 	}
 	stored := p.in.ack
-	at := p.addr // not the source of the piece, which a stranger may have sent on
+	// The ack goes to the known address of the device. The source of the piece may be a stranger who has passed the
+	// piece on.
+	at := p.addr
 	c.mu.Unlock()
 	if x.wantsAck {
 		s := &c.ackScratch
@@ -87,9 +89,9 @@ func (c *Comms) receivePiece(p *peer, plain []byte, now time.Time) drop {
 	return reason
 }
 
-// hasInflowRoom reports whether a new message fits into the memory for all flows. Half of it is kept
-// for the messages that the lanes of members wait for. So neither the messages behind those nor a
-// device that is only invited can block a member. The caller holds mu.
+// hasInflowRoom reports whether a new message fits into the memory for all flows. Half of that memory is kept for
+// urgent messages of members, which are the messages that their lanes wait for. So a member can be blocked neither by
+// later messages nor by a device that is only invited. The caller holds mu.
 func (c *Comms) hasInflowRoom(from raft.NodeID, bytes int, urgent bool) bool {
 	for _, p := range c.peers {
 		bytes += p.in.bytes

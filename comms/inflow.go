@@ -14,33 +14,44 @@ const maxLateness = 1 << 12
 // inflow assembles the pieces from one device, and releases the messages of each lane. The
 // zero value is ready for use. The caller passes the time.
 type inflow struct {
-	ack    ack
-	lanes  [laneCount]inLane
-	bytes  int       // of all messages in the lanes
-	stored time.Time // the last new piece
+	ack   ack
+	lanes [laneCount]inLane
+	// bytes is the size of all messages in the lanes.
+	bytes int
+	// stored is when the last new piece was stored.
+	stored time.Time
 
-	unordered ack       // the numbers of the messages that laneUnordered has released
-	newestAt  time.Time // the arrival of the newest packet in ack
-	ackDue    time.Time // when the ack for short pieces must leave; zero: none is owed
+	// unordered has the numbers of the messages that laneUnordered has released, so that duplicates are dropped.
+	unordered ack
+	// newestAt is when the newest packet in ack arrived.
+	newestAt time.Time
+	// ackDue is when the ack for short pieces must leave, or zero if no ack is owed.
+	ackDue time.Time
 }
 
+// inLane has the messages of an ordered lane that are not released yet.
 type inLane struct {
+	// begun means that a piece has arrived, and has set first.
 	begun bool
-	first uint32     // the number of the next message to release
-	open  []*partial // the messages from first on, at most maxOpen; nil: no piece has arrived
+	// first is the number of the next message to release.
+	first uint32
+	// open has the messages from first on, and at most maxOpen of them. An element is nil until a piece of its message
+	// arrives.
+	open []*partialMessage
 }
 
-// partial is a message that lacks pieces, or waits for an earlier one.
-type partial struct {
-	data    []byte
-	size    int
-	have    []bool // for each piece
+// partialMessage is a message that lacks pieces, or waits for an earlier message.
+type partialMessage struct {
+	data []byte
+	size int
+	// have tells for each piece whether it has arrived, and missing counts the false elements.
+	have    []bool
 	missing int
 }
 
-// add stores a piece and returns the messages that are due now, which the caller owns. hasRoom
-// decides on a new message; urgent means that its lane waits for it. reason tells why this piece or
-// an earlier message was dropped.
+// add stores a piece, and returns the messages that are due now, which the caller then owns. hasRoom decides whether a
+// new message is stored, and urgent tells it that the lane waits for that message. reason tells why this piece or an
+// earlier message was dropped.
 func (f *inflow) add(p piece, data []byte, hasRoom func(urgent bool) bool, now time.Time) (due [][]byte, reason drop) {
 	if p.lane == laneUnordered {
 		due, reason = f.addUnordered(p, data, now)
@@ -51,7 +62,7 @@ func (f *inflow) add(p piece, data []byte, hasRoom func(urgent bool) bool, now t
 		f.newestAt = now
 	}
 	switch {
-	case p.wantsAck: // the caller sends it now
+	case p.wantsAck: // the caller sends the ack now
 		f.ackDue = time.Time{}
 	case p.short:
 		f.ackDue = earlier(f.ackDue, now.Add(maxAckDelay))
@@ -96,9 +107,10 @@ func (f *inflow) addInOrder(p piece, data []byte, hasRoom func(urgent bool) bool
 	return due, reason
 }
 
-// skipTo drops the messages before the oldest one that the sender still has, and reports whether there
-// were any.
+// skipTo drops the messages before the oldest message that the sender still has, because their missing pieces will
+// never come. It reports whether it has dropped any.
 func (f *inflow) skipTo(l *inLane, oldest uint32) (dropped bool) {
+	// The subtraction wraps around if oldest is ahead of first, so only a current or late piece returns here.
 	if l.begun && l.first-oldest < maxLateness {
 		return false
 	}
@@ -114,6 +126,7 @@ func (f *inflow) skipTo(l *inLane, oldest uint32) (dropped bool) {
 // store copies a piece into its message. It acknowledges the piece unless the sender has to repeat it.
 func (f *inflow) store(l *inLane, p piece, data []byte, hasRoom func(urgent bool) bool, now time.Time) drop {
 	place := int(int32(p.message - l.first))
+	// The message was released already. The piece is acknowledged again, or the sender would keep repeating it.
 	if place < 0 {
 		f.ack.add(p.number)
 		return dropDuplicateFragment
@@ -126,7 +139,7 @@ func (f *inflow) store(l *inLane, p piece, data []byte, hasRoom func(urgent bool
 			l.open = append(l.open, nil)
 		}
 		count := fragmentCount(p.total, p.size)
-		l.open[place] = &partial{data: bulk.Get(p.total), size: p.size, have: make([]bool, count), missing: count}
+		l.open[place] = &partialMessage{data: bulk.Get(p.total), size: p.size, have: make([]bool, count), missing: count}
 		f.bytes += p.total
 	}
 	m := l.open[place]
@@ -152,8 +165,8 @@ func (f *inflow) pop(l *inLane) {
 	l.first++
 }
 
-// expire forgets a flow without a new piece for assemblyTimeout, by when its sender has given up. It
-// reports whether this dropped a message.
+// expire forgets a flow that has had no new piece for assemblyTimeout. By then the sender has given up. expire reports
+// whether it has dropped a message.
 func (f *inflow) expire(now time.Time) (dropped bool) {
 	if now.Sub(f.stored) < assemblyTimeout {
 		return false

@@ -14,12 +14,12 @@ func TestOnlyLastingLossIsReported(t *testing.T) {
 		skipped []int // repeated
 		lossy   bool
 	}{
-		{"reordering", 3 * time.Minute, []int{1, -1}, false},
-		{"outages", 3 * time.Minute, []int{20, 0, 0, 0, 0, 0, 0, 0}, false},
-		{"the first seconds of loss", 20 * time.Second, []int{1, 0, 0, 0}, false},
-		{"a fifth is lost", 80 * time.Second, []int{1, 0, 0, 0}, true},
-		{"a good moment", 20 * time.Second, []int{0}, true},
-		{"repaired", 80 * time.Second, []int{0}, false},
+		{name: "reordering", lasts: 3 * time.Minute, skipped: []int{1, -1}, lossy: false},
+		{name: "outages", lasts: 3 * time.Minute, skipped: []int{20, 0, 0, 0, 0, 0, 0, 0}, lossy: false},
+		{name: "the first seconds of loss", lasts: 20 * time.Second, skipped: []int{1, 0, 0, 0}, lossy: false},
+		{name: "a fifth is lost", lasts: 80 * time.Second, skipped: []int{1, 0, 0, 0}, lossy: true},
+		{name: "a good moment", lasts: 20 * time.Second, skipped: []int{0}, lossy: true},
+		{name: "repaired", lasts: 80 * time.Second, skipped: []int{0}, lossy: false},
 	} {
 		const heartbeat = 500 * time.Millisecond
 		for i := range int(phase.lasts / heartbeat) {

@@ -7,13 +7,14 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// The second byte of an offer. A release that takes no short pieces sends none.
+// The second byte of an offer tells a question from an answer. A release that takes no short pieces sends no second
+// byte.
 const (
 	offerAsks    = 1
 	offerAnswers = 2
 )
 
-// support is what a device takes in a flow. Each value includes the lower ones.
+// support is what a device takes in a flow. Each value includes the lower values.
 type support uint8
 
 const (
@@ -22,26 +23,32 @@ const (
 	takesShortPieces
 )
 
-// offers is the exchange in which two devices tell each other their support. It begins with each
-// session. Comms.mu guards it.
+// offers is the state of the exchange in which two devices tell each other their support. The exchange begins with each
+// session. Comms.mu guards the state.
 type offers struct {
-	boot       uint64  // of the device
-	support    support // as the device has shown in this boot
-	offerDone  bool    // the device has answered, or runs a release that never does
-	offeredAt  time.Time
-	offerPause time.Duration // until the offer may be repeated
+	// boot identifies the present boot of the other device.
+	boot uint64
+	// support is what the device has shown in this boot.
+	support support
+	// offerDone means that the device has answered, or runs a release that never answers.
+	offerDone bool
+	offeredAt time.Time
+	// offerPause is the time after offeredAt until the offer may be repeated.
+	offerPause time.Duration
 }
 
-// recordSession handles the session of an authentic packet. After a restart the device has lost its
-// pieces, and it may run another release. The caller holds mu.
+// recordSession handles the session of an authentic packet. The caller holds mu.
 func (c *Comms) recordSession(p *peer, in seal.Received, now time.Time) {
 	p.silent = false
+	// After a restart the device has lost its pieces, and it may run another release.
 	if in.Boot != p.boot {
 		p.offers = offers{boot: in.Boot}
 		p.in.ackDue = time.Time{}
 		c.countAbandoned(p.out.abandon())
 	}
-	if in.Met && p.offerDone { // with two offers under way, an answer would measure nothing
+	// A new session starts a new exchange only if the last one is done. With two offers under way, an answer could not
+	// measure the round trip.
+	if in.Met && p.offerDone {
 		p.offerDone = false
 		p.offerPause = 0
 	}
@@ -50,8 +57,8 @@ func (c *Comms) recordSession(p *peer, in seal.Received, now time.Time) {
 	}
 }
 
-// offer tells a device what this one takes, unless it has just done so. The pauses grow, because a
-// release without flows counts each offer as malformed. The caller holds mu.
+// offer tells a device what this device takes, unless it has just done so. The pauses grow, because a release without
+// flows counts each offer as malformed. The caller holds mu.
 func (c *Comms) offer(p *peer, now time.Time) {
 	if now.Sub(p.offeredAt) < p.offerPause {
 		return
@@ -61,7 +68,7 @@ func (c *Comms) offer(p *peer, now time.Time) {
 	c.queueControl(p, control{link: c.addressed, packet: []byte{kindOffer, offerAsks}})
 }
 
-// repeatOffer answers a fragment, whose sender may have missed the offer.
+// repeatOffer answers a fragment with an offer, because the sender of the fragment may have missed the first offer.
 func (c *Comms) repeatOffer(to raft.NodeID, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -5,44 +5,60 @@ import (
 	"time"
 )
 
-// outflow sends messages to one device as pieces, paced by the acks of that device, and repeats lost
-// pieces. It only decides: the caller passes the time and sends the packets.
+// outflow sends messages to one device as pieces, paced by the acks of that device, and repeats lost pieces. An outflow
+// only decides: the caller passes the time and sends the packets.
 type outflow struct {
 	lanes     [laneCount]outLane
 	window    window
 	roundTrip roundTrip
 	batches   batching
 
-	flight      []flying // from the oldest packet that may still be acknowledged to the newest one
-	firstNumber uint32   // of flight[0]
-	inFlight    int      // the packets that take a place in the window
-	delivered   int      // counts those of them that were acknowledged
+	// flight has the sent packets, from the oldest packet that may still be acknowledged to the newest.
+	flight []sentPacket
+	// firstNumber is the number of flight[0].
+	firstNumber uint32
+	// inFlight counts the packets of flight that take a place in the window: those that are neither short nor settled.
+	inFlight int
+	// delivered counts all packets that took a place in the window and were acknowledged.
+	delivered int
 
-	progress time.Time // the last new acknowledgement, or the end of the last idle time
-	probed   time.Time // the last timeout
-	timeouts int       // since progress
+	// progress is the time of the last new acknowledgement, or the end of the last idle time.
+	progress time.Time
+	// probed is the time of the last timeout.
+	probed time.Time
+	// timeouts counts the timeouts since a packet last arrived, or since the flow was idle.
+	timeouts int
 }
 
 // outLane has the messages of one lane until they are acknowledged.
 type outLane struct {
-	queue []*transfer // oldest first
+	// queue has the messages, oldest first, and bytes is their total size.
+	queue []*transfer
 	bytes int
-	first uint32    // the number of queue[0]
-	moved time.Time // since when queue[0] is the oldest message
-	lost  []part    // to be repeated, oldest first; they were in flight, so the window and maxOpen limit them
+	// first is the number of queue[0].
+	first uint32
+	// moved is since when queue[0] has been the oldest message.
+	moved time.Time
+	// lost has the pieces to repeat, oldest first. They were in flight, so the window and maxOpen limit their number.
+	lost []part
 }
 
-// transfer is one message, which consists of head and body. Neither changes before the receipt.
+// transfer is one message, which consists of head and body. Neither may change until the outcome is reported.
 type transfer struct {
 	head, body []byte
-	size       int         // the data of each piece except the last, in bytes
-	receipt    chan<- bool // nil, or has room for the outcome
+	// size is the length of the data of each piece except the last, in bytes.
+	size int
+	// receipt is nil, or a channel with room for the outcome.
+	receipt chan<- bool
 
-	lane    lane
-	number  uint32
-	short   bool   // it came from addShort
-	unsent  int    // the first piece that was never sent
-	arrived []bool // for each piece
+	lane   lane
+	number uint32
+	// short means that the message came from addShort.
+	short bool
+	// unsent is the index of the first piece that was never sent.
+	unsent int
+	// arrived tells for each piece whether it is acknowledged, and missing counts the false elements.
+	arrived []bool
 	missing int
 }
 
@@ -52,16 +68,23 @@ type part struct {
 	index int
 }
 
-// flying is a sent packet.
-type flying struct {
+// sentPacket is a packet that has left.
+type sentPacket struct {
 	part
-	sent      time.Time
-	delivered int  // outflow.delivered when it left
-	inFlight  int  // outflow.inFlight when its burst had left
-	batched   bool // it left in a batch
-	short     bool // it left outside of the window
-	repeated  bool // a probe has repeated its piece
-	settled   bool // acknowledged or lost
+	sent time.Time
+	// delivered is the value of outflow.delivered when the packet left.
+	delivered int
+	// inFlight is the value of outflow.inFlight after the packet left. For the last packet of a burst, it includes the
+	// whole burst.
+	inFlight int
+	// batched means that the packet left in a batch.
+	batched bool
+	// short means that the packet left outside of the window.
+	short bool
+	// repeated means that a probe has repeated the piece, so the loss of this packet needs no further repetition.
+	repeated bool
+	// settled means that the packet is acknowledged or lost.
+	settled bool
 }
 
 // outPiece is a piece that the caller has to send.
@@ -70,7 +93,7 @@ type outPiece struct {
 	of *transfer
 }
 
-// newOutflow returns an idle flow. start must be random, so that the receiver can tell it from an earlier flow.
+// newOutflow returns an idle flow. start must be random, so that the receiver can tell this flow from an earlier flow.
 func newOutflow(start uint32) *outflow {
 	f := &outflow{firstNumber: start}
 	for i := range f.lanes {
@@ -81,8 +104,8 @@ func newOutflow(start uint32) *outflow {
 
 func (t *transfer) total() int { return len(t.head) + len(t.body) }
 
-// partial reports whether the piece has less data than a full one.
-func (p part) partial() bool { return (p.index+1)*p.of.size > p.of.total() }
+// isUnderfull reports whether the piece has less data than a full piece.
+func (p part) isUnderfull() bool { return (p.index+1)*p.of.size > p.of.total() }
 
 // appendTo appends the packet of the piece.
 func (p outPiece) appendTo(dst []byte) []byte {
@@ -106,7 +129,7 @@ func (f *outflow) busy() bool {
 	return slices.ContainsFunc(f.lanes[:], func(l outLane) bool { return len(l.queue) > 0 })
 }
 
-// waiting reports whether a lane has messages, and for how long none of them has arrived.
+// waiting reports whether a lane has messages, and for how long its oldest message has been the next to arrive.
 func (f *outflow) waiting(in lane, now time.Time) (_ time.Duration, busy bool) {
 	l := &f.lanes[in]
 	return now.Sub(l.moved), len(l.queue) > 0
@@ -139,31 +162,33 @@ func (f *outflow) add(in lane, t *transfer, now time.Time) bool {
 	return true
 }
 
-// addShort takes a message of one piece, which the caller sends at once. Raft limits these messages
-// itself, so only their repetitions wait for the window. ok is false if the message would have to
-// wait for earlier ones of its lane. It is not queued then.
+// addShort takes a message of one piece, which the caller sends at once. Raft limits these messages itself, so only
+// their repetitions wait for the window. If the message would have to wait for earlier messages of its lane, it is not
+// queued, and ok is false.
 func (f *outflow) addShort(in lane, t *transfer, now time.Time) (_ outPiece, ok bool) {
 	l := &f.lanes[in]
 	receiverHasRoom := len(l.queue) < maxOpen && l.bytes+t.total() <= maxOpenBytes
 	if !receiverHasRoom || l.unfinished() != nil {
 		return outPiece{}, false
 	}
-	f.add(in, t, now) // a lane holds more than its receiver
+	// add cannot fail, because the limits of a lane are above those of its receiver.
+	f.add(in, t, now)
 	t.unsent = 1
 	t.short = true
-	return f.launch(flying{part: part{t, 0}, short: true}, now), true
+	return f.recordSent(sentPacket{part: part{t, 0}, short: true}, now), true
 }
 
-// backlogged reports whether pieces wait for next.
+// backlogged reports whether any piece waits to be sent by next.
 func (f *outflow) backlogged() bool {
 	return slices.ContainsFunc(f.lanes[:], func(l outLane) bool { return len(l.lost) > 0 || l.unfinished() != nil })
 }
 
-// next appends the pieces to send now to dst, which must be empty. They form one burst: all but the
-// last have the same length, and the last asks for an ack. If there are none, nothing is to be sent
-// before the next message, ack or deadline.
+// next appends the pieces to send now to dst, which must be empty. The pieces form one burst: all but the last have the
+// same length, and the last asks for an ack. If there are no pieces, nothing is to be sent before the next message, ack
+// or deadline.
 func (f *outflow) next(dst []outPiece, now time.Time) []outPiece {
-	if f.inFlight == 0 && now.Sub(f.window.pacedUntil) > flowTimeout { // the path may have changed
+	// After an idle time the window starts anew, because the path may have changed.
+	if f.inFlight == 0 && now.Sub(f.window.pacedUntil) > flowTimeout {
 		f.window = newWindow()
 	}
 	for _, in := range lanesByPriority {
@@ -210,7 +235,7 @@ func (l *outLane) unfinished() *transfer {
 	return nil
 }
 
-// burst appends up to length pieces: the lost ones of the lane, and then new ones of t.
+// burst appends up to length pieces: first the lost pieces of the lane, and then new pieces of t.
 func (f *outflow) burst(dst []outPiece, l *outLane, t *transfer, length int, now time.Time) []outPiece {
 	for len(dst) < length {
 		var p part
@@ -221,16 +246,17 @@ func (f *outflow) burst(dst []outPiece, l *outLane, t *transfer, length int, now
 			p = part{t, t.unsent}
 			t.unsent++
 		}
-		dst = append(dst, f.launch(flying{part: p}, now))
-		if p.partial() {
+		dst = append(dst, f.recordSent(sentPacket{part: p}, now))
+		// Only the last packet of a batch may be shorter than the others.
+		if p.isUnderfull() {
 			break
 		}
 	}
 	return dst
 }
 
-// probe repeats one piece after a timeout. Its ack shows which others are lost, so a late ack costs
-// only this packet.
+// probe repeats one piece after a timeout. The ack of the probe shows which other pieces are lost, so an ack that is
+// merely late costs only this packet.
 func (f *outflow) probe(dst []outPiece, now time.Time) []outPiece {
 	f.timeouts++
 	f.probed = now
@@ -240,12 +266,12 @@ func (f *outflow) probe(dst []outPiece, now time.Time) []outPiece {
 		return f.next(dst, now)
 	}
 	p.repeated = true
-	return append(dst, f.launch(flying{part: p.part}, now))
+	return append(dst, f.recordSent(sentPacket{part: p.part}, now))
 }
 
-// overdue returns the packet that is most likely lost, or nil. That is the last open one of the oldest
-// burst, because only the end of a burst asks for an ack.
-func (f *outflow) overdue() (last *flying) {
+// overdue returns the packet that is most likely lost, or nil. That is the last unsettled packet of the oldest burst,
+// because only the end of a burst asks for an ack.
+func (f *outflow) overdue() (last *sentPacket) {
 	for i := range f.flight {
 		p := &f.flight[i]
 		if last != nil && p.sent.After(last.sent) {
@@ -258,8 +284,8 @@ func (f *outflow) overdue() (last *flying) {
 	return last
 }
 
-// launch records that a piece leaves now.
-func (f *outflow) launch(p flying, now time.Time) outPiece {
+// recordSent records that a piece leaves now.
+func (f *outflow) recordSent(p sentPacket, now time.Time) outPiece {
 	t := p.of
 	number := f.firstNumber + uint32(len(f.flight))
 	if !p.short {

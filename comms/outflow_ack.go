@@ -9,7 +9,7 @@ import (
 func (f *outflow) acknowledge(a ack, delay time.Duration, now time.Time) {
 	last := a.newest - f.firstNumber
 	if last >= uint32(len(f.flight)) {
-		return // a late ack, or one for another flow
+		return // the ack is late, or belongs to another flow
 	}
 	newest := f.flight[last]
 	acked := 0
@@ -43,9 +43,9 @@ func (f *outflow) acknowledge(a ack, delay time.Duration, now time.Time) {
 	f.removeSettled(now)
 }
 
-// overtaken reports whether packet i of the flight counts as lost, because packet by has arrived without it.
-// Short pieces take no time on the link, so a little jitter reorders many of them.
+// overtaken reports whether packet i of the flight counts as lost, because the later packet by has arrived without it.
 func (f *outflow) overtaken(i, by uint32) bool {
+	// Short pieces are judged only by time. They take no time on the link, so a little jitter reorders many of them.
 	if !f.flight[i].short && by-i >= maxReordering {
 		return true
 	}
@@ -53,7 +53,7 @@ func (f *outflow) overtaken(i, by uint32) bool {
 }
 
 // settle records that a packet has arrived or is lost.
-func (f *outflow) settle(p *flying, arrived bool, now time.Time) {
+func (f *outflow) settle(p *sentPacket, arrived bool, now time.Time) {
 	p.settled = true
 	if p.batched {
 		f.batches.record(arrived, now)
@@ -61,7 +61,8 @@ func (f *outflow) settle(p *flying, arrived bool, now time.Time) {
 	switch {
 	case arrived:
 		p.arrive()
-		// A path that carries short messages may still drop all long ones, which must expire then.
+		// A short message counts as progress only while no long messages wait. A path that carries short messages may
+		// drop all long ones, which would then never expire.
 		if !p.of.short || !slices.ContainsFunc(lanesByPriority[:], f.paces) {
 			f.progress = now
 		}
@@ -79,7 +80,8 @@ func (p part) arrive() {
 	}
 }
 
-// removeSettled removes the oldest packets and messages as far as nothing is left to do for them.
+// removeSettled removes the settled packets from the front of the flight, and the complete messages from the front of
+// each lane.
 func (f *outflow) removeSettled(now time.Time) {
 	settled := 0
 	for settled < len(f.flight) && f.flight[settled].settled {
@@ -94,7 +96,8 @@ func (f *outflow) removeSettled(now time.Time) {
 		}
 	}
 	if !f.busy() {
-		f.abandon() // forgets copies in flight, which would keep their messages in memory
+		// Copies that are still in flight would keep their messages in memory.
+		f.abandon()
 	}
 }
 

@@ -143,17 +143,19 @@ func TestFlowFillsALinkWithFewRepeats(t *testing.T) {
 	testenv.Slow(t)
 	const ms = time.Millisecond
 	for name, c := range map[string]struct {
-		path        simPath
-		posts       int
+		path  simPath
+		posts int
+		// share is the least share of the link that the posts must get, and cost is the most bytes that may be sent for
+		// each byte of the posts.
 		share, cost float64
 	}{
-		"100 Mbit/s":           {simPath{rate: 100e6, queue: 1 << 20, roundTrip: ms / 4}, 100, 0.92, 1.08},
-		"20 ms, 1 % loss":      {simPath{rate: 100e6, queue: 1 << 20, roundTrip: 20 * ms, loss: 0.01}, 200, 0.75, 1.10},
-		"20 ms, a short queue": {simPath{rate: 100e6, queue: 64_000, roundTrip: 20 * ms, loss: 0.01}, 200, 0.6, 1.15},
-		"2 Mbit/s, a minute":   {simPath{rate: 2e6, queue: 50_000, roundTrip: ms / 4}, 100, 0.92, 1.09},
-		"a queue of 2 ms":      {simPath{rate: 100e6, queue: 25_000, roundTrip: ms / 4}, 100, 0.8, 1.2},
-		"a radio, 10 % loss":   {simPath{rate: 10e6, queue: 1 << 20, roundTrip: 4 * ms, loss: 0.1}, 20, 0.4, 1.25},
-		"100 kbit/s, far off":  {simPath{rate: 100e3, queue: 50_000, roundTrip: 300 * ms}, 4, 0.85, 1.15},
+		"100 Mbit/s":           {path: simPath{rate: 100e6, queue: 1 << 20, roundTrip: ms / 4}, posts: 100, share: 0.92, cost: 1.08},
+		"20 ms, 1 % loss":      {path: simPath{rate: 100e6, queue: 1 << 20, roundTrip: 20 * ms, loss: 0.01}, posts: 200, share: 0.75, cost: 1.10},
+		"20 ms, a short queue": {path: simPath{rate: 100e6, queue: 64_000, roundTrip: 20 * ms, loss: 0.01}, posts: 200, share: 0.6, cost: 1.15},
+		"2 Mbit/s, a minute":   {path: simPath{rate: 2e6, queue: 50_000, roundTrip: ms / 4}, posts: 100, share: 0.92, cost: 1.09},
+		"a queue of 2 ms":      {path: simPath{rate: 100e6, queue: 25_000, roundTrip: ms / 4}, posts: 100, share: 0.8, cost: 1.2},
+		"a radio, 10 % loss":   {path: simPath{rate: 10e6, queue: 1 << 20, roundTrip: 4 * ms, loss: 0.1}, posts: 20, share: 0.4, cost: 1.25},
+		"100 kbit/s, far off":  {path: simPath{rate: 100e3, queue: 50_000, roundTrip: 300 * ms}, posts: 4, share: 0.85, cost: 1.15},
 	} {
 		for seed := range uint64(3) {
 			n := c.path.seeded(seed)

@@ -49,6 +49,7 @@ func TestUnansweredSlowHeartbeatsStartASearch(t *testing.T) {
 	p := &address{pace: pace.Pace(slowHeartbeat)}
 	p.moveTo(netip.MustParseAddrPort("192.0.2.1:1"), start)
 	for beat := range time.Duration(5) {
+		// The search starts after more than silentAfter, which is stretched from 3 s to three heartbeats.
 		if _, search := p.targets(nil, start.Add(beat*slowHeartbeat)); search != (beat == 4) {
 			t.Errorf("heartbeat %d: search is %t", beat, search)
 		}

@@ -6,7 +6,7 @@ import (
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
 
-// lane is one of the queues of a flow. The numbers are sent.
+// lane is one of the queues of a flow. The values are part of the wire format.
 type lane uint8
 
 const (
@@ -19,7 +19,7 @@ const (
 	laneCount
 )
 
-// lanesByPriority orders the lanes. A lane sends only while those before it have nothing to send.
+// lanesByPriority orders the lanes. A lane sends only while the lanes before it have nothing to send.
 var lanesByPriority = [laneCount]lane{laneUnordered, laneRaft, laneSmallPosts, laneLargePosts}
 
 const (
@@ -33,15 +33,21 @@ const (
 // piece is a part of a message in a flow. Each piece except the last has size bytes of data. All
 // counters have a random start and wrap around.
 type piece struct {
-	number   uint32 // counts the packets of the flow; a repeated piece has a new number
-	lane     lane
-	wantsAck bool   // at once
-	short    bool   // the first copy of a short message, whose ack may wait for maxAckDelay
-	message  uint32 // counts the messages of the lane
-	earlier  int    // the number of messages before this one that the sender still has in the lane
-	index    int
-	size     int
-	total    int // bytes of the whole message
+	// number counts the packets of the flow. A repeated piece gets a new number.
+	number uint32
+	lane   lane
+	// wantsAck asks for an ack at once.
+	wantsAck bool
+	// short marks the first copy of a short message, whose ack may wait for maxAckDelay.
+	short bool
+	// message counts the messages of the lane.
+	message uint32
+	// earlier is the number of messages before this message that the sender still has in the lane.
+	earlier int
+	index   int
+	size    int
+	// total is the size of the whole message, in bytes.
+	total int
 }
 
 // appendPieceHeader appends a packet of kindPiece without its data.
@@ -87,14 +93,15 @@ func parsePiece(b []byte) (p piece, data []byte, ok bool) {
 	return p, data, p.index < fragmentCount(p.total, p.size) && len(data) == min(p.size, p.total-p.index*p.size)
 }
 
-// ackSpan is the number of packets that an ack covers. It is more than four bursts, so the next ack
-// makes up for a lost one.
+// ackSpan is the number of packets that an ack covers. It is more than four bursts, so the next ack makes up for a lost
+// ack.
 const ackSpan = 256
 
 // ack tells which of the last packets of a flow the receiver has stored.
 type ack struct {
 	newest uint32
-	stored [ackSpan / 8]byte // a ring of bits, indexed by the number of the packet
+	// stored is a ring of bits, indexed by the number of the packet.
+	stored [ackSpan / 8]byte
 }
 
 // has reports whether a packet is acknowledged.

@@ -103,7 +103,7 @@ func TestDelayedAckKeepsEveryBit(t *testing.T) {
 				a.add(i - 2*ackSpan) // the numbers wrap around
 			}
 			if got, _, _, _ := parseDelayedAck(appendDelayedAck(nil, a, 0)); got != a {
-				t.Fatalf("got %+v, want %+v", got, a)
+				t.Fatalf("loss %v, packet %d: got %+v, want %+v", loss, i, got, a)
 			}
 		}
 		if length := len(appendDelayedAck(nil, a, 0)); loss == 0 && length != delayedAckHeader+1 {

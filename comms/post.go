@@ -12,27 +12,29 @@ import (
 const (
 	// MaxPost is the most bytes that Post accepts.
 	MaxPost = wire.MaxMessage - 1
-	// maxPosts and maxPostBytes limit the posts that wait for one device outside of its flow. Beyond
-	// them the new post is dropped.
+	// maxPosts and maxPostBytes limit the posts that wait for one device outside of its flow. Beyond these limits the
+	// new post is dropped.
 	maxPosts     = 64
 	maxPostBytes = 2 * wire.MaxMessage
-	// maxSmallPost is the size up to which a post overtakes longer ones in a flow.
+	// maxSmallPost is the size up to which a post overtakes longer posts in a flow.
 	maxSmallPost = 16 << 10
-	// postMarker stands where a Raft message has its version. So a post shares the fragments of
-	// messages, and a release without posts drops it.
+	// postMarker stands where a Raft message has its version. So a post can travel in the same fragments as a message,
+	// and a release without posts drops it.
 	postMarker = 0xff
 )
 
 // post is a queued post with its links.
 type post struct {
-	plain   []byte
-	use     linkSet
-	single  bool        // no other link carries the post, not even in a flow
-	receipt chan<- bool // may be nil
+	plain []byte
+	use   linkSet
+	// single means that no other link carries the post, not even in a flow.
+	single bool
+	// receipt is nil, or gets the outcome.
+	receipt chan<- bool
 }
 
-// Post sends data of the program to a member, behind all Raft messages that wait for it. Like Send,
-// it never blocks, and the data may be lost, repeated or reordered.
+// Post sends data of the program to a member, behind all Raft messages that wait for that member. Like Send, Post never
+// blocks, and the data may be lost, repeated or reordered.
 func (c *Comms) Post(to raft.NodeID, data []byte) { c.post(to, nil, bytes.Clone(data), nil) }
 
 // PostWithReceipt posts head and body as one piece of data. It keeps body, so the caller must not change
@@ -72,6 +74,7 @@ func (c *Comms) post(to raft.NodeID, head, body []byte, receipt chan<- bool) {
 		}
 		c.addToFlow(p, in, &transfer{head: head[1:], body: body, receipt: receipt}, now)
 		use = use.without(c.addressed.index)
+		// The flow reports the outcome, and the receipt has room for only one value.
 		receipt = nil
 	}
 	if use != 0 {
@@ -94,7 +97,7 @@ func (c *Comms) queuePost(p *peer, x post) {
 	p.posts = append(p.posts, x)
 }
 
-// deliverPost passes a post on. An invitation alone does not entitle a device to send one.
+// deliverPost passes a post to Config.Posted. Only members may post, so an invitation alone is not enough.
 func (c *Comms) deliverPost(from raft.NodeID, data []byte, owned bool) drop {
 	if c.cfg.Posted == nil || !c.trust.IsMember(from) {
 		return dropNotForUs

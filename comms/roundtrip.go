@@ -6,23 +6,24 @@ import (
 )
 
 const (
-	// maxAckDelay is the time for which the ack of a short message waits for another short message
-	// that can carry it. It lets a fast disk store an entry, and a loss costs this much more.
+	// maxAckDelay is how long the ack of a short message waits for another short message that can carry the ack. The
+	// delay lets a fast disk store an entry, and makes each loss cost this much more.
 	maxAckDelay = 4 * time.Millisecond
 	// timerSlack allows for the timers of both devices, each of which may be a millisecond late.
 	timerSlack = 2 * time.Millisecond
 	// firstTimeout applies until a round trip is measured.
 	firstTimeout = 100 * time.Millisecond
-	// roundTripMemory is the number of round trips that count. After roundTripLife without a new one,
-	// the next one replaces them all.
+	// roundTripMemory is the number of round trips that count. After roundTripLife without a measurement, the next
+	// measurement replaces them all.
 	roundTripMemory = 8
 	roundTripLife   = 10 * time.Second
 )
 
-// roundTrip has the last round trips to a device. Unlike an average, it follows a growing queue at once,
-// and keeps nothing of a slow spell after a few calls. The zero value is ready for use.
+// roundTrip has the last round trips to a device. Unlike an average, it follows a growing queue at once, and forgets a
+// slow period after a few measurements. The zero value is ready for use.
 type roundTrip struct {
-	last     [roundTripMemory]time.Duration // the newest first; 0: none
+	// last has the newest round trip first. Unused elements are 0.
+	last     [roundTripMemory]time.Duration
 	measured time.Time
 }
 

@@ -3,8 +3,8 @@ package comms
 import "time"
 
 const (
-	// The window counts pieces. The initial one holds a Raft message of the default size. The largest
-	// one fills 100 Mbit/s at a round trip of 100 ms.
+	// The window counts pieces. The initial window holds a Raft message of the default size. The largest window fills
+	// 100 Mbit/s at a round trip of 100 ms.
 	minWindow     = 4
 	initialWindow = 16
 	maxWindow     = 1024
@@ -28,24 +28,31 @@ const (
 // round trip with a short queue, as FAST TCP does. A lost piece costs only its own place, because a
 // radio loses packets without any congestion. The caller passes the time.
 type window struct {
-	pieces     float64
-	base       time.Duration // the shortest round trip; 0: unknown
-	baseAt     time.Time
-	loss       float64   // the share of lost pieces
-	ceiling    float64   // 0: no queue has overflowed
-	pacedUntil time.Time // when the sent pieces have used up their time
+	pieces float64
+	// base is the shortest round trip, or 0 while it is unknown. baseAt is when it was measured.
+	base   time.Duration
+	baseAt time.Time
+	// loss is the moving average of the share of lost pieces.
+	loss float64
+	// ceiling is the size above which the window grows only slowly, or 0 if no queue has overflowed.
+	ceiling float64
+	// pacedUntil is when the sent pieces have used up their share of the round trip.
+	pacedUntil time.Time
 }
 
 // sample is what an ack tells about the newest piece that it covers.
 type sample struct {
 	roundTrip time.Duration
-	inFlight  int // when the piece had left, with itself
-	delivered int // the pieces that were acknowledged during its round trip, with itself
+	// inFlight counts the pieces in flight after the piece left, including that piece.
+	inFlight int
+	// delivered counts the pieces that were acknowledged during the round trip, including that piece.
+	delivered int
 }
 
 func newWindow() window { return window{pieces: initialWindow} }
 
-// limit returns the most pieces in flight. While the base is outdated, it lets the queue run empty.
+// limit returns how many pieces may be in flight. While the base is outdated, the limit is minimal, so that the queue
+// runs empty and the base can be measured again.
 func (w *window) limit(now time.Time) int {
 	if w.baseOutdated(now) {
 		return minWindow
@@ -57,9 +64,9 @@ func (w *window) baseOutdated(now time.Time) bool {
 	return w.base != 0 && now.Sub(w.baseAt) > baseLife
 }
 
-// burstLength returns how many of the wanted pieces may leave now. A window holds at least four bursts,
-// so that the link stays busy while an ack is under way. A burst waits for room, because a short one
-// costs as many system calls and acks.
+// burstLength returns how many of the wanted pieces may leave now. A window holds at least four bursts, so that the
+// link stays busy while an ack is under way. A burst waits until all of it fits, because a short burst costs as many
+// system calls and acks as a long one.
 func (w *window) burstLength(wanted, inFlight int, now time.Time) int {
 	limit := w.limit(now)
 	length := wanted
@@ -89,11 +96,15 @@ func (w *window) acknowledged(count int, s sample, now time.Time) {
 		w.loss -= w.loss / lossMemory
 	}
 	allowed := w.base + w.base/2 + queueDelay
+	// The target is what the path delivers in the allowed round trip. The window moves towards it by at most half a
+	// piece down, or one piece up, for each acknowledged piece.
 	target := float64(s.delivered) * float64(allowed) / float64(s.roundTrip)
 	switch {
 	case s.roundTrip > allowed && target < w.pieces:
 		w.resize(max(target, w.pieces-float64(count)/2))
-	case target > w.pieces && float64(2*s.inFlight) >= w.pieces: // an unused window proves nothing
+	// The window grows only while at least half of it is in use, because an unused window proves nothing about the
+	// path.
+	case target > w.pieces && float64(2*s.inFlight) >= w.pieces:
 		target = min(target, w.pieces+float64(count))
 		if w.ceiling > 0 && target > w.ceiling {
 			w.ceiling += (slowGrowth + 1/w.ceiling) * float64(count)
@@ -108,7 +119,8 @@ func (w *window) measure(s sample, now time.Time) {
 	if w.base == 0 || s.roundTrip <= w.base || (w.baseOutdated(now) && s.inFlight <= minWindow) {
 		w.base = s.roundTrip
 		w.baseAt = now
-		if latest := now.Add(w.base); w.pacedUntil.After(latest) { // the earlier base was far too long
+		// If the earlier base was far too long, the pause that was computed from it is cut short.
+		if latest := now.Add(w.base); w.pacedUntil.After(latest) {
 			w.pacedUntil = latest
 		}
 	}
