@@ -4,10 +4,10 @@ import "math"
 
 // How devices make up for a gap in their connection.
 //
-// A heartbeat and its answer show what each side lacks, but with rare heartbeats the next one may be
-// half a minute away. So devices exchange one as soon as a transport reports that the gap is over
-// (Reconnected). Not every transport knows that. So a device that waits for an answer also sends a
-// small reminder after each RollCallTicks. A device that waits for nothing sends nothing more.
+// A heartbeat and its answer show what each side lacks, but with rare heartbeats the next heartbeat may be half a
+// minute away. So devices exchange a heartbeat as soon as a transport reports that the gap is over (Reconnected). Not
+// every transport can tell when a gap ends. So a device that waits for an answer also sends a small reminder after each
+// RollCallTicks. A device that waits for nothing sends no reminders.
 
 // Reconnected reports that messages from and to a device may have been lost, and would arrive now.
 // A false report only costs some repeated messages.
@@ -40,8 +40,8 @@ func (c *Core) repeatRequests() {
 	}
 }
 
-// awaitsMember reports whether a leader waits for an answer of a member. One with a full disk may
-// lack entries for days.
+// awaitsMember reports whether a leader waits for an answer of a member. The leader does not wait for the entries of a
+// member with a full disk, which may lack them for days.
 func (c *Core) awaitsMember(p *progress) bool {
 	return c.alive(p) && ((p.match < c.released() && !p.short) || p.readAck < c.lead.round)
 }
@@ -52,10 +52,10 @@ func (c *Core) awaitsLeader() bool {
 	return waits && c.role == Follower && c.leader != "" && !c.Removed()
 }
 
-// patience counts the ticks for which a device has waited for another one without a message from it.
+// patience counts the ticks for which a device has waited for another device without a message from it.
 type patience int
 
-// tick reports whether a reminder is due. With every of 0 it never is.
+// tick counts one tick, and reports whether a reminder is due. If every is 0, no reminder is ever due.
 func (p *patience) tick(waits bool, every int) bool {
 	if !waits || every == 0 {
 		*p = 0

@@ -1,16 +1,17 @@
 package raft
 
-// A leader that gathers appends commands to its log as usual, but neither saves nor
-// sends them yet. They later leave in one Save and one AppendRequest, so that every
-// member stores them with one flush. To Raft this is a slow disk and a slow network,
-// so it does not affect safety. Heartbeats, reads and commit notices do not wait.
+// A leader that gathers appends commands to its log as usual, but neither saves nor sends them yet. They later leave in
+// one Save and one AppendRequest, so that every member stores them with one flush. To Raft, gathering looks like a slow
+// disk and a slow network, so it does not affect safety. Heartbeats, reads and commit notices do not wait.
 
 // Backlog describes the uncommitted end of a leader's log.
 type Backlog struct {
-	Commit   Index
-	Released Index // last entry that may be saved and sent
+	Commit Index
+	// Released is the last entry that may be saved and sent.
+	Released Index
 	Last     Index
-	Large    bool // the entries after Commit do not fit into one AppendRequest
+	// Large means that the entries after Commit do not fit into one AppendRequest.
+	Large bool
 }
 
 // Backlog returns the backlog of a leader. ok is false on other devices.
@@ -26,9 +27,9 @@ func (c *Core) Backlog() (b Backlog, ok bool) {
 	}, true
 }
 
-// Gather makes a leader hold back the commands that it appends from now on, until
-// Release is called. The caller must limit that time. A membership change, a
-// leadership transfer, SaveCommit and the end of the leadership release them, too.
+// Gather makes a leader hold back the commands that it appends from now on, until Release is called. The caller must
+// limit that time. A membership change, a leadership transfer, SaveCommit and the end of the leadership also release
+// the commands.
 func (c *Core) Gather() {
 	if c.role == Leader && !c.lead.gathering && !c.Transferring() {
 		c.lead.gathering = true

@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 )
 
-// defaultProposalBase differs between devices and boots even if Random has a fixed seed. Random covers a program
-// that repeats its Boot.
+// defaultProposalBase returns a base for the IDs of proposals. It differs between devices and boots even if Random has
+// a fixed seed. Random makes it differ for a program that always gives the same Boot.
 func (cfg *Config) defaultProposalBase() uint64 {
 	seed := binary.BigEndian.AppendUint64([]byte(cfg.ID), cfg.Boot)
 	for range 8 {

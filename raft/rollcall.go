@@ -1,9 +1,10 @@
 package raft
 
-// With rare heartbeats, a member counts as alive for minutes after its death. A change of the voters or a
-// transfer that relied on it would stop the cluster. So these two need a recent answer, and ask for one.
+// With rare heartbeats, a member counts as alive for minutes after its death. A change of the voters or a transfer that
+// relied on such a member would stop the cluster. So both need a recent answer of the members, and ask for that answer
+// in a roll call.
 
-// presenceTicks returns the time within which a device that is there has been heard.
+// presenceTicks returns the time within which a reachable device is heard.
 func (c *Core) presenceTicks() int {
 	if c.cfg.RollCallTicks == 0 {
 		return 2 * c.cfg.HeartbeatTicks
@@ -11,8 +12,8 @@ func (c *Core) presenceTicks() int {
 	return 2 * c.cfg.RollCallTicks
 }
 
-// callRoll asks all members for an answer, unless that was done lately. It reports whether those that are
-// there have had the time to answer.
+// callRoll asks all members for an answer, unless that was done recently. It reports whether the reachable members have
+// had the time to answer.
 func (c *Core) callRoll() (over bool) {
 	switch {
 	case c.cfg.RollCallTicks == 0:

@@ -2,21 +2,18 @@ package raft
 
 // When a leader that commits nothing stays in office.
 //
-// A leader serves reads without any disk, but an election needs the disks of a
-// quorum. So a leader that steps down while no quorum can write gains nothing,
-// and ends all leases.
+// A leader serves reads without any disk, but an election needs the disks of a quorum. So a leader that steps down
+// while no quorum can write gains nothing, and ends all leases.
 //
-// A silent voter may be dead, or only cut off from the leader, and the leader
-// cannot tell which. If the other voters would be a quorum with the silent ones,
-// the leader takes a recess after each StallTicks: it keeps its role and term,
-// but sends no heartbeats to the voters whose disks may work. They lose the
-// leader and ask for pre-votes (§9.6). If they are a quorum, they elect one of
-// them. Otherwise no term changes, and they follow the leader again after the
-// recess. Voters with stalled disks still get heartbeats, so they grant no
-// pre-vote for an election that would wait for their disks.
+// A silent voter may be dead, or only cut off from the leader, and the leader cannot tell which. If the other voters
+// would be a quorum together with the silent voters, the leader takes a recess after each StallTicks: it keeps its role
+// and term, but sends no heartbeats to the voters whose disks may work. Those voters lose the leader and ask for
+// pre-votes (§9.6). If they are a quorum, they elect a new leader. Otherwise no term changes, and they follow the
+// leader again after the recess. Voters with stalled disks still get heartbeats, so they grant no pre-vote for an
+// election that would wait for their disks.
 //
-// To the other members a recess is a loss of packets, so it does not affect
-// safety. Reads wait for its end.
+// To the other members a recess looks like a loss of packets, so it does not affect safety. Reads wait for the end of
+// the recess.
 
 // waitsForDisk reports whether a leader refuses commands until its own disk has written. A snapshot drops only
 // durable entries, so a small log is full before MaxUnsavedBytes is reached.
@@ -42,7 +39,7 @@ func (c *Core) majorityStalled() bool {
 // disks.
 func (c *Core) othersMayCommit() bool { return c.countOthers(c.mayStore) >= c.conf().Quorum() }
 
-// countOthers is count without the leader itself.
+// countOthers counts the voters for which fits returns true, without the leader itself.
 func (c *Core) countOthers(fits func(*progress) bool) int {
 	n := c.count(c.conf(), fits)
 	if c.conf().IsVoter(c.cfg.ID) {
@@ -55,7 +52,7 @@ func (c *Core) countOthers(fits func(*progress) bool) int {
 // and time for its turn and a few pre-votes.
 func (c *Core) recessTicks() int { return c.cfg.ElectionTicks + 5*c.questionTicks() }
 
-// tickRecess ends a recess with a heartbeat. StallTicks count anew from there.
+// tickRecess counts down a recess, and ends it with a heartbeat. StallTicks count anew from the end of the recess.
 func (c *Core) tickRecess() {
 	if l := &c.lead; l.recess > 0 {
 		l.recess--

@@ -8,7 +8,7 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// application is a Join of a device that is no member.
+// application is a Join from a device that is not a member.
 type application struct {
 	from raft.NodeID
 	join raft.Join
@@ -49,7 +49,8 @@ func (s *Server) refusal(st raft.Status, a application) string {
 	return ""
 }
 
-// admitNext tries one device of the queue. A device whose next Join is overdue may be gone, and is dropped.
+// admitNext tries to admit the first device of the queue. A device whose next Join is overdue may be gone, and is
+// dropped from the queue.
 func (s *Server) admitNext() {
 	overdue := time.Duration((maxJoinWait+1)*s.cfg.Core.HeartbeatTicks) * s.cfg.Tick
 	s.admissions = slices.DeleteFunc(s.admissions, func(a application) bool {

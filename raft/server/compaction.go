@@ -9,19 +9,17 @@ import (
 
 // Compactor is a Log that can store a snapshot in short steps between saves.
 type Compactor interface {
-	// Compact does one step towards replacing the stored snapshot by s, and deleting
-	// the entries before first. The stored log has all entries of s. Compact is called
-	// on the goroutine of Save until it is done, or until a Save has a snapshot. Its
-	// errors mean the same as those of Save.
+	// Compact does one step towards replacing the stored snapshot by s, and deleting the entries before first. The
+	// stored log has all entries of s. Compact is called on the goroutine of Save until it reports done, or until a
+	// Save has a snapshot. Its errors mean the same as the errors of Save.
 	Compact(s *raft.Snapshot, first raft.Index) (done bool, err error)
 }
 
 const (
-	// compactFrom is the size above which a snapshot is stored in steps. A slow card
-	// writes it in half a second.
+	// compactFrom is the size above which a snapshot is stored in steps. A slow card writes this much in half a second.
 	compactFrom = 1 << 20
-	// bytesPerStep is the size of saved entries that earns a further step. Otherwise
-	// the log could grow faster than it is compacted.
+	// bytesPerStep is the size of saved entries that earns a further step. Without further steps, the log could grow
+	// faster than it is compacted.
 	bytesPerStep = 256 << 10
 )
 
@@ -29,13 +27,14 @@ const (
 type compaction struct {
 	snapshot *raft.Snapshot
 	first    raft.Index
-	steps    int  // due before the next save
-	blocked  bool // the last step did not fit on the disk
+	// steps is the number of further steps that are due before the next save.
+	steps int
+	// blocked means that the last step did not fit on the disk.
+	blocked bool
 }
 
-// save is Log.Save, but may leave the snapshot to compact. No promise depends on a
-// snapshot that only shortens the log: the stored log keeps its entries until the
-// snapshot is durable.
+// save calls Log.Save, but may leave a large snapshot to compact. No promise depends on a snapshot that only shortens
+// the log, because the stored log keeps its entries until the snapshot is durable.
 func (d *disk) save(s raft.Save) error {
 	if c := d.compaction.Load(); c != nil && s.Snapshot == nil {
 		size := 0
@@ -43,6 +42,7 @@ func (d *disk) save(s raft.Save) error {
 			size += e.Size()
 		}
 		c.steps = size / bytesPerStep
+		// No entry may be deleted while the snapshot that replaces it is not durable.
 		s.First = 1
 		return d.log.Save(s)
 	}
@@ -61,7 +61,7 @@ func (d *disk) save(s raft.Save) error {
 	return err
 }
 
-// compact does the steps that are due, and at least one. An error is final.
+// compact does the steps that are due, and at least one step. An error is final.
 func (d *disk) compact() error {
 	c := d.compaction.Load()
 	if c == nil {
@@ -88,7 +88,7 @@ func (d *disk) compact() error {
 	return nil
 }
 
-// pause returns the time until there is work without a new save. ok is false if there is none.
+// pause returns the time until the disk has work without a new save. ok is false if it has no such work.
 func (d *disk) pause() (pause time.Duration, ok bool) {
 	c := d.compaction.Load()
 	if c != nil && !c.blocked {

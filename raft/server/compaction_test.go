@@ -48,7 +48,8 @@ func TestSavesOvertakeALargeSnapshot(t *testing.T) {
 		if log.steps.Load() != 10 || log.whole.Load() != 0 {
 			t.Errorf("%d steps and %d whole snapshots, want 10 and 0", log.steps.Load(), log.whole.Load())
 		}
-		// A snapshot that replaces the log is a promise, and ends the work on an older one.
+		// A snapshot that replaces the log is a promise, so it is saved whole, and ends the work on an older snapshot.
+		// The older snapshot gets only one step, which makes 11 in total.
 		save(raft.Save{Seq: 3, Snapshot: large})
 		save(raft.Save{Seq: 4, Snapshot: large, Reset: true})
 		<-time.After(time.Minute)

@@ -16,16 +16,17 @@ const (
 	defaultElection  = 1200 * time.Millisecond
 )
 
-// These shares of Core.MaxLogBytes leave room for a delayed snapshot, and for a member that catches up.
+// By default, SnapshotBytes is at most Core.MaxLogBytes/snapshotShare, and the trail at most
+// Core.MaxLogBytes/trailShare. The rest is room for a delayed snapshot, and for a member that catches up.
 const (
 	snapshotShare = 4
 	trailShare    = 16
 )
 
-// rollCall allows for a round trip through a broker on a mobile link.
+// rollCall is the default duration of Core.RollCallTicks. It allows for a round trip through a broker on a mobile link.
 const rollCall = 2 * time.Second
 
-// setDefaults fills in the unset fields. raft.New does so for those that only the core reads.
+// setDefaults fills in the unset fields. raft.New fills in the fields that only the core reads.
 func (cfg *Config) setDefaults() {
 	cfg.setDefaultTiming()
 	core := &cfg.Core
@@ -49,7 +50,8 @@ func (cfg *Config) setDefaults() {
 	}
 }
 
-// setDefaultTiming departs from a default duration only to keep the election timeout at 2.4 heartbeats or more.
+// setDefaultTiming fills in the unset times. It departs from a default duration only to keep the election timeout at
+// 2.4 heartbeats or more.
 func (cfg *Config) setDefaultTiming() {
 	cfg.Tick = cmp.Or(cfg.Tick, defaultTick)
 	core := &cfg.Core
@@ -72,18 +74,19 @@ func (cfg *Config) setDefaultTiming() {
 }
 
 // newCore creates the core, and returns the durable hard state.
-//
-// A leader tells the runs of a member apart by Boot. For a program that does not count its starts, the term does:
-// it is the only counter that every Log keeps, and Raft lets a device raise it at any time, at the cost of an election.
 func newCore(cfg *raft.Config, log Log, stored raft.Stored) (*raft.Core, raft.HardState, error) {
 	if cfg.Boot != 0 || stored.State.Cluster.IsZero() {
 		core, err := raft.New(*cfg, stored)
 		return core, stored.State, err
 	}
+	// A leader tells the runs of a member apart by Boot. If the program does not count its starts, the term serves as
+	// Boot. The term is the only counter that every Log keeps, and Raft lets a device raise it at any time, at the cost
+	// of an election.
 	stored.State.Term++
 	stored.State.Vote = ""
 	cfg.Boot = uint64(stored.State.Term)
-	core, err := raft.New(*cfg, stored) // it checks the log before anything is written
+	// raft.New comes before the save, so that nothing is written to a log that fails its checks.
+	core, err := raft.New(*cfg, stored)
 	if err != nil {
 		return nil, raft.HardState{}, err
 	}

@@ -79,7 +79,8 @@ func (l *firstRecorder) Save(s raft.Save) error {
 	return nil
 }
 
-// The leader cannot demote a volatile voter while the other durable one is away. It must not rely on it either.
+// The leader cannot demote a volatile voter while the other durable voter is away. It must not rely on the volatile
+// voter either.
 func TestVolatileVoterCommitsNothing(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)

@@ -69,11 +69,11 @@ func TestGapIsMadeUpForWhenItEnds(t *testing.T) {
 		gap       gap
 		limit     time.Duration
 	}{
-		"reported":              {30 * time.Second, gap{lasts: time.Second, reported: true}, testTick},
-		"reported, longer":      {30 * time.Second, gap{lasts: 13 * time.Second, reported: true}, testTick},
-		"reported, leader lost": {30 * time.Second, gap{lasts: 8 * time.Minute, reported: true}, rollCall + 2*testTick},
-		"unreported":            {30 * time.Second, gap{lasts: 13 * time.Second}, rollCall + testTick},
-		"short heartbeat":       {time.Second, gap{lasts: 300 * time.Millisecond, reported: true}, testTick},
+		"reported":              {heartbeat: 30 * time.Second, gap: gap{lasts: time.Second, reported: true}, limit: testTick},
+		"reported, longer":      {heartbeat: 30 * time.Second, gap: gap{lasts: 13 * time.Second, reported: true}, limit: testTick},
+		"reported, leader lost": {heartbeat: 30 * time.Second, gap: gap{lasts: 8 * time.Minute, reported: true}, limit: rollCall + 2*testTick},
+		"unreported":            {heartbeat: 30 * time.Second, gap: gap{lasts: 13 * time.Second}, limit: rollCall + testTick},
+		"short heartbeat":       {heartbeat: time.Second, gap: gap{lasts: 300 * time.Millisecond, reported: true}, limit: testTick},
 	} {
 		for call, wait := range gapCalls {
 			for caller := range 2 {

@@ -8,30 +8,28 @@ import (
 
 // When a leader lets commands wait, so that they share a flush.
 //
-// A client that waits for each answer sends its next command just after a commit.
-// By then the disks have started on the commands that came during the last flush.
-// So such clients split into two groups that take turns, and each write takes two
-// flushes. A leader avoids this if it starts the next batch only when the last one is
-// committed and its clients are back. The leader decides for all members, because
-// only it sees the commit, and one batch keeps their disks in phase.
+// A client that waits for each answer sends its next command just after a commit. By then the disks have started on the
+// commands that came during the last flush. So such clients split into two groups that take turns, and each write takes
+// two flushes. A leader avoids this if it starts the next batch only when the last batch is committed and its clients
+// are back. The leader decides for all members, because only the leader sees the commit, and one batch keeps their
+// disks in phase.
 //
-// Waiting only delays commands that come at random times. So the leader always counts
-// how many clients are back soon after a commit, and waits only while most are.
+// Commands that come at random times gain nothing from a wait, and are only delayed. So the leader always counts how
+// many clients are back soon after a commit, and waits only while most clients are.
 
 const (
-	// minGatherFlush is the shortest flush that is worth a wait. With faster disks it
-	// gains more to let processors and disks work at the same time.
+	// minGatherFlush is the shortest flush that is worth a wait. With faster disks, more is gained if processors and
+	// disks work at the same time.
 	minGatherFlush = 5 * time.Millisecond
 	// maxGatherWait limits the wait for clients after a commit.
 	maxGatherWait = 20 * time.Millisecond
-	// overdueRounds is the number of usual rounds after which a batch is overdue, and
-	// no command waits for it. A save that also compacts the log takes two.
+	// overdueRounds is the number of usual rounds after which a batch is overdue, and no command waits for it. A save
+	// that also compacts the log takes two rounds.
 	overdueRounds = 3
 	// maxGatherHold is the time after which any batch is overdue.
 	maxGatherHold = 250 * time.Millisecond
-	// minReturning is the share of clients that must be back in time. From there on,
-	// a wait of half a round gains more than it costs. Commands at random times reach
-	// at most one half.
+	// minReturning is the share of clients that must be back in time. From this share on, a wait of half a round gains
+	// more than it costs. Commands at random times reach a share of at most one half.
 	minReturning = 2.0 / 3
 	// gatherMemory is the number of commits that the averages roughly cover.
 	gatherMemory = 8
@@ -41,28 +39,42 @@ const (
 // Times count from any fixed moment. It cannot tell clients apart: any new entry
 // counts as the return of a client.
 type gatherer struct {
-	seen  raft.Backlog  // at the last step
-	began time.Duration // start of the round: the last commit, or a later release to idle disks
-	round time.Duration // average time from there to the next commit
+	// seen is the backlog at the last step.
+	seen raft.Backlog
+	// began is the start of the round: the last commit, or a later release to idle disks.
+	began time.Duration
+	// round is the average time from began to the next commit.
+	round time.Duration
 
-	expected int           // clients that have their answer, and are not back yet
-	until    time.Duration // latest end of the wait for them
-	heard    time.Duration // time of the last commit or return
-	pause    time.Duration // time after heard that ends the wait early
+	// expected counts the clients that have their answer, and are not back yet.
+	expected int
+	// until is the latest end of the wait for those clients.
+	until time.Duration
+	// heard is the time of the last commit, or of the last return of a client.
+	heard time.Duration
+	// pause is the time after heard at which the wait ends early.
+	pause time.Duration
 
-	answered float64 // fading count of committed entries
-	returned float64 // fading count of clients that were back in time
-	pays     bool    // waiting pays, as of the last commit
+	// answered is a decaying count of the committed entries.
+	answered float64
+	// returned is a decaying count of the clients that were back in time.
+	returned float64
+	// pays means that waiting is worthwhile. commit sets it anew, and a large or overdue batch clears it.
+	pays bool
 }
 
 // gatherPlan is the result of a step.
 type gatherPlan struct {
-	hold   bool          // the gathered commands wait further
-	gather bool          // new commands wait for the next step
-	again  time.Duration // time of the next step at the latest; 0: none is needed
+	// hold means that the gathered commands keep waiting.
+	hold bool
+	// gather means that new commands wait for the next step.
+	gather bool
+	// again is the latest time of the next step, or 0 if no step is needed.
+	again time.Duration
 }
 
-// step takes the leader's backlog, and the duration of its last flush.
+// step decides what happens to the commands. It takes the leader's backlog, and the duration of the leader's last
+// flush.
 func (g *gatherer) step(now time.Duration, b raft.Backlog, flush time.Duration) gatherPlan {
 	if g.seen == (raft.Backlog{}) {
 		g.seen = b
@@ -110,8 +122,8 @@ func (g *gatherer) commit(now time.Duration, n int, flush time.Duration) {
 	g.round += (min(now-g.began, maxGatherHold) - g.round) / gatherMemory
 	g.began = now
 
-	// A round also has the network's delay, and the leader's own flush may be slower
-	// than those of the quorum. Only the shorter of both is surely saved by a wait.
+	// A round also includes the network's delay, and the leader's own flush may be slower than the flushes of the
+	// quorum. A wait surely saves only the shorter of a round and a flush.
 	wait := min(g.round/2, flush/2, maxGatherWait)
 	if flush < minGatherFlush {
 		wait = 0
@@ -125,6 +137,8 @@ func (g *gatherer) commit(now time.Duration, n int, flush time.Duration) {
 // waitEnds returns the end of the wait for clients.
 func (g *gatherer) waitEnds() time.Duration { return min(g.until, g.heard+g.pause) }
 
+// plan holds the gathered commands while the last batch is being stored, and then while its clients are expected back.
+// An overdue batch ends the gathering, so that no command waits for a stuck disk.
 func (g *gatherer) plan(now time.Duration, b raft.Backlog) gatherPlan {
 	due := g.began + min(overdueRounds*g.round, maxGatherHold)
 	storing := b.Released > b.Commit

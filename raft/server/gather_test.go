@@ -86,12 +86,12 @@ func TestClientsShareFlush(t *testing.T) {
 		delay    time.Duration
 		cards    [3]time.Duration
 	}{
-		"at the leader":     {4, 0, 1, ms / 5, slowCards},
-		"at the followers":  {16, 1, 3, ms / 5, slowCards},
-		"everywhere":        {64, 0, 3, ms / 5, slowCards},
-		"a slow network":    {16, 0, 3, 2 * ms, slowCards},
-		"one slow follower": {16, 0, 3, ms / 5, [3]time.Duration{19 * ms, slowFlush, 50 * ms}},
-		"a slow leader":     {16, 0, 3, ms / 5, [3]time.Duration{100 * ms, 19 * ms, slowFlush}},
+		"at the leader":     {clients: 4, from: 0, to: 1, delay: ms / 5, cards: slowCards},
+		"at the followers":  {clients: 16, from: 1, to: 3, delay: ms / 5, cards: slowCards},
+		"everywhere":        {clients: 64, from: 0, to: 3, delay: ms / 5, cards: slowCards},
+		"a slow network":    {clients: 16, from: 0, to: 3, delay: 2 * ms, cards: slowCards},
+		"one slow follower": {clients: 16, from: 0, to: 3, delay: ms / 5, cards: [3]time.Duration{19 * ms, slowFlush, 50 * ms}},
+		"a slow leader":     {clients: 16, from: 0, to: 3, delay: ms / 5, cards: [3]time.Duration{100 * ms, 19 * ms, slowFlush}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withCards(t, row.delay, row.cards, func(t *testing.T, c slowCluster) {
@@ -116,10 +116,10 @@ func TestCommandsThatNeverWait(t *testing.T) {
 		clients, size int
 		delay, flush  time.Duration
 	}{
-		"a lone client":                   {1, 1, ms, slowFlush},
-		"fast disks":                      {16, 1, ms / 5, 3 * ms},
-		"fast disks and a distant quorum": {16, 1, 20 * ms, ms},
-		"large commands":                  {16, 2000, ms, slowFlush},
+		"a lone client":                   {clients: 1, size: 1, delay: ms, flush: slowFlush},
+		"fast disks":                      {clients: 16, size: 1, delay: ms / 5, flush: 3 * ms},
+		"fast disks and a distant quorum": {clients: 16, size: 1, delay: 20 * ms, flush: ms},
+		"large commands":                  {clients: 16, size: 2000, delay: ms, flush: slowFlush},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withCards(t, row.delay, [3]time.Duration{row.flush, row.flush, row.flush}, func(t *testing.T, c slowCluster) {
@@ -145,11 +145,11 @@ func TestRandomWritesSeldomWait(t *testing.T) {
 		delay     time.Duration
 		cards     [3]time.Duration
 	}{
-		"rare":             {5, 500, ms, slowCards},
-		"one per flush":    {50, 1000, ms, slowCards},
-		"ten per flush":    {500, 4000, ms, slowCards},
-		"a slow leader":    {200, 2000, ms, [3]time.Duration{100 * ms, slowFlush, slowFlush}},
-		"a distant quorum": {200, 2000, 20 * ms, [3]time.Duration{6 * ms, 6 * ms, 6 * ms}},
+		"rare":             {perSecond: 5, writes: 500, delay: ms, cards: slowCards},
+		"one per flush":    {perSecond: 50, writes: 1000, delay: ms, cards: slowCards},
+		"ten per flush":    {perSecond: 500, writes: 4000, delay: ms, cards: slowCards},
+		"a slow leader":    {perSecond: 200, writes: 2000, delay: ms, cards: [3]time.Duration{100 * ms, slowFlush, slowFlush}},
+		"a distant quorum": {perSecond: 200, writes: 2000, delay: 20 * ms, cards: [3]time.Duration{6 * ms, 6 * ms, 6 * ms}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withCards(t, row.delay, row.cards, func(t *testing.T, c slowCluster) {

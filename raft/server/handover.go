@@ -9,12 +9,13 @@ func (s *Server) handOver() error {
 	if err := s.tryHandOver(); err != nil || s.cfg.Core.RollCallTicks == 0 {
 		return err
 	}
-	return s.tryHandOver() // if the first try has failed, it has shown who is there
+	// If the first try has failed, it has shown which voters are reachable.
+	return s.tryHandOver()
 }
 
 func (s *Server) tryHandOver() error {
 	if s.core.Transfer("") != nil {
-		return nil // not the leader, or no voter that could take over
+		return nil // this device does not lead, or no voter could take over
 	}
 	s.settle()
 	ctx, cancel := context.WithTimeout(context.Background(), s.stopTimeout())

@@ -16,7 +16,9 @@ const commitDelay = 20 * time.Second
 // stored entries that this device knows to be committed.
 func (s *Server) Replayed() <-chan struct{} { return s.replayed }
 
-// planCommitSave is called before e is applied. An entry that only stores the time is not worth a second write.
+// planCommitSave schedules a write of the commit index if the entry e changes the state. An entry that only stores the
+// time is not worth a second write. planCommitSave must run before e is applied, because it asks the App whether e
+// makes something expire.
 func (s *Server) planCommitSave(e raft.Entry) {
 	if !s.saveCommitAt.IsZero() || e.Index <= s.core.State().Commit {
 		return
@@ -27,7 +29,7 @@ func (s *Server) planCommitSave(e raft.Entry) {
 	}
 }
 
-// saveCommitIfDue carries out the plan of planCommitSave.
+// saveCommitIfDue stores the commit index once the time that planCommitSave has set is reached.
 func (s *Server) saveCommitIfDue() {
 	if !s.saveCommitAt.IsZero() && !time.Now().Before(s.saveCommitAt) {
 		s.saveCommitAt = time.Time{}
@@ -35,8 +37,8 @@ func (s *Server) saveCommitIfDue() {
 	}
 }
 
-// SaveCommit starts to store the commit index now. Run then does not store it at its end, where
-// the write would delay a restart.
+// SaveCommit starts to store the commit index now. Run then does not store the index when it ends, where the write
+// would delay a restart.
 func (s *Server) SaveCommit(ctx context.Context) error {
 	return s.do(ctx, func() {
 		s.core.SaveCommit()
@@ -44,8 +46,8 @@ func (s *Server) SaveCommit(ctx context.Context) error {
 	})
 }
 
-// saveLastCommit stores the commit index before the device stops. Without it, a device that starts
-// alone would lack its last change. A full or stuck disk does not hold up the stop.
+// saveLastCommit stores the commit index before the device stops. Without that write, a device that starts alone would
+// lack its last change. A full or stuck disk does not hold up the stop.
 func (s *Server) saveLastCommit() error {
 	if s.commitSaved {
 		return nil

@@ -31,11 +31,11 @@ func TestADeviceThatStartsAloneHasItsLastCommand(t *testing.T) {
 				w.boot(d, nil)
 				<-d.Replayed()
 				if got := d.app.all(); !slices.Equal(got, []string{"open", "shut"}) {
-					t.Errorf("it starts with %q", got)
+					t.Errorf("early SaveCommit %v: the device starts with %q", early, got)
 				}
 			}
 			if n := d.card.count() - before; n != 1 {
-				t.Errorf("%d writes for two stops, of which one had news", n)
+				t.Errorf("early SaveCommit %v: %d writes for two stops, of which one had news", early, n)
 			}
 		})
 	}
@@ -53,8 +53,8 @@ func TestPowerCutKeepsWhatWasAppliedHalfAMinuteBefore(t *testing.T) {
 		wait     time.Duration // until the last change
 		want     []string
 	}{
-		"a burst":   {[]string{"open", "shut"}, 0, []string{"open", "shut"}},
-		"an expiry": {[]string{"due in 60000"}, time.Minute, []string{"due in 60000", "is due"}},
+		"a burst":   {commands: []string{"open", "shut"}, want: []string{"open", "shut"}},
+		"an expiry": {commands: []string{"due in 60000"}, wait: time.Minute, want: []string{"due in 60000", "is due"}},
 	} {
 		for _, heartbeatTicks := range []int{10, 1200} {
 			testenv.Bubble(t, func(t *testing.T) {
@@ -71,7 +71,7 @@ func TestPowerCutKeepsWhatWasAppliedHalfAMinuteBefore(t *testing.T) {
 					w.restartWith(d, d.card.content())
 					<-d.Replayed()
 					if got := d.app.all(); !slices.Equal(got, x.want) {
-						t.Errorf("after %s, %s starts with %q", name, d.id, got)
+						t.Errorf("after %s with a heartbeat of %d ticks, %s starts with %q", name, heartbeatTicks, d.id, got)
 					}
 				}
 			})

@@ -124,7 +124,7 @@ func TestNoCommandReliesOnADeadMember(t *testing.T) {
 		},
 	} {
 		for phase := range 10 {
-			t.Run(fmt.Sprint(name, phase), func(t *testing.T) {
+			t.Run(fmt.Sprint(name, " in phase ", phase), func(t *testing.T) {
 				testenv.Bubble(t, func(t *testing.T) {
 					w := startWith(t, 3, slowHeartbeat)
 					defer w.haltAll()

@@ -10,11 +10,12 @@ import (
 // Referral is the answer of a member to a device that asks to join. The members have no roles, and releases up
 // to 0.5 send no names.
 type Referral struct {
-	From   raft.Member
-	Leader raft.Member // zero if From knows none
+	From raft.Member
+	// Leader is zero if From knows no leader.
+	Leader raft.Member
 }
 
-// referralRounds is the number of Joins for which an answer counts, since single ones may be lost.
+// referralRounds is the number of Joins for which an answer counts, because single answers may be lost.
 const referralRounds = 3
 
 // followReferral asks the leader that a member names. Only the leader admits devices, and a Join to all
@@ -30,7 +31,7 @@ func (s *Server) followReferral(from raft.NodeID, a raft.JoinAnswer) {
 	case "", from, s.cfg.Core.ID, s.core.Leader():
 		return
 	}
-	// Once a round, or two members that name each other would keep this device asking.
+	// A leader is asked only once in a round. Otherwise two members that name each other would keep this device asking.
 	if leader := s.peer(a.Leader); leader.askedInRound != s.join.round {
 		leader.askedInRound = s.join.round
 		s.sayHello(a.Leader)

@@ -6,27 +6,23 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// A device on volatile storage forgets its votes and the entries that it has
-// acknowledged, so it must not count for a quorum. It says so in its messages,
-// and the leader makes it a learner. Until then it is still a voter, as it is
-// again after each boot from a read-only card, and the rule of counts applies.
-// A cluster without any durable voter has nothing to protect, and follows the
-// usual rules.
+// A device on volatile storage forgets its votes and the entries that it has acknowledged, so it must not count for a
+// quorum. The device says so in its messages, and the leader makes it a learner. Until then the device is still a
+// voter, and it is a voter again after each boot from a read-only card. Server.counts decides whether such a voter
+// counts. A cluster without any durable voter has nothing to protect, and follows the usual rules.
 
-// noteStorage reads the kind of storage from a message of a member. Earlier
-// releases leave it out of Join and JoinAnswer, and correct that with their
-// next message.
+// noteStorage reads the kind of storage from a message of a member. Earlier releases leave the kind out of Join and
+// JoinAnswer, and correct that with their next message.
 func (s *Server) noteStorage(m raft.Message) {
 	if m.Cluster == s.core.State().Cluster && s.isMember(m.From) {
 		s.peer(m.From).volatile = m.Volatile
 	}
 }
 
-// counts reports whether the votes and acknowledgements of a member may reach
-// the core. Of the volatile voters only so many count that a quorum still needs
-// all durable ones. If those are a quorum by themselves, none counts. Either
-// way any two quorums share a durable voter. A voter that has not been heard
-// passes for durable.
+// counts reports whether the votes and acknowledgements of a member may reach the core. Only so many volatile voters
+// count that a quorum still needs all durable voters. If the durable voters are a quorum by themselves, no volatile
+// voter counts. Either way, any two quorums share a durable voter, which remembers its vote and its entries. A voter
+// that has not been heard is assumed to be durable.
 func (s *Server) counts(id raft.NodeID) bool {
 	conf := s.core.Config()
 	if m, _ := conf.Member(id); !conf.IsVoter(id) || !s.isVolatile(m) {
@@ -46,8 +42,8 @@ func (s *Server) counts(id raft.NodeID) bool {
 	return durable == 0 || slices.Index(volatile, id) < conf.Quorum()-durable
 }
 
-// withheld reports whether a message would let a volatile voter count that must
-// not. One that does not count itself cannot campaign either.
+// withheld reports whether a message must be kept from the core, because it would let a volatile voter count that must
+// not count. A device that does not count gets no votes either, because the core would add its own vote.
 func (s *Server) withheld(m raft.Message) bool {
 	switch m.Body.(type) {
 	case raft.PreVoteResponse, raft.VoteResponse:
@@ -66,13 +62,15 @@ func (s *Server) isVolatile(m raft.Member) bool {
 	return p != nil && p.volatile
 }
 
-// nextVoterChange is raft.NextVoterChange with the rules for volatile storage.
+// nextVoterChange returns the change that raft.NextVoterChange asks for, but promotes no volatile learner beside a
+// durable voter. If there is no such change, it may demote a volatile voter.
 func (s *Server) nextVoterChange(st raft.Status, policy raft.VoterPolicy) (raft.Change, bool) {
 	alive := func(m raft.Member) bool {
 		p, known := st.Peers[m.ID]
 		return m.ID == st.ID || (known && p.CaughtUp && p.Silent <= policy.MaxSilent)
 	}
-	var volatile, durable []raft.Member // voters
+	// volatile and durable have only voters.
+	var volatile, durable []raft.Member
 	for _, m := range st.Config.Members {
 		switch {
 		case m.Role != raft.Voter:
@@ -84,7 +82,7 @@ func (s *Server) nextVoterChange(st raft.Status, policy raft.VoterPolicy) (raft.
 	}
 	for _, m := range st.Config.Members {
 		if m.Role == raft.Learner && s.isVolatile(m) && len(durable) > 0 {
-			delete(st.Peers, m.ID) // not a candidate for promotion
+			delete(st.Peers, m.ID) // this hides the learner from raft.NextVoterChange
 		}
 	}
 	if change, ok := raft.NextVoterChange(st, policy); ok || len(volatile) == 0 || !st.CanChange {
