@@ -57,7 +57,7 @@ func (q *queueAPI) forwardOutbox(ctx context.Context) {
 		}
 		select {
 		case <-retry:
-		case <-q.outbox.NewBacklog:
+		case <-q.outbox.BacklogBegun:
 			f.refusedUntil = time.Time{}
 		case <-ctx.Done():
 		}

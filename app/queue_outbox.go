@@ -93,7 +93,7 @@ func (q *queueAPI) putViaOutbox(ctx context.Context, req *request, put queue.Com
 		direct.since = cmp.Or(req.since, q.keySince())
 		result, err := q.storeJob(directCtx, &direct, put)
 		if err == nil {
-			q.outbox.FoundRoom(put.Queue)
+			q.outbox.EndRefusal(put.Queue)
 			return api.Queued{ID: result.ID}, nil
 		}
 		switch failureOf(err).Code {
@@ -139,7 +139,7 @@ func (q *queueAPI) addAsSingleJobs(forOutbox outbox.Put, batch queue.Command) er
 	}
 	jobs[0].Key = forOutbox.Key
 	forOutbox.Job = jobs[0]
-	forOutbox.Later = jobs[1:]
+	forOutbox.FurtherJobs = jobs[1:]
 	return q.addToOutbox(forOutbox)
 }
 

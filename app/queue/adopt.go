@@ -39,7 +39,7 @@ func (a *App) Adopt(data []byte, taken raft.Time, e raft.Entry) error {
 	for _, j := range slices.Concat(a.jobs.inState(Running), a.jobs.inState(Paused)) {
 		// Without its receipt, the job ignores late reports on the attempt in the backup.
 		j.Receipt = 0
-		a.jobs.store(j.waiting())
+		a.jobs.store(j.waitingWithDue())
 	}
 	for _, now := range running {
 		j, there := a.jobs.job(now.Queue, now.ID)

@@ -39,7 +39,7 @@ func fits(queueBytes, cost, room int) bool { return room-cost >= max(queueBytes+
 
 // newJob returns the first job of a Put that is applied at the cluster time now. The job has no ID yet.
 func (c Command) newJob(now raft.Time) Job {
-	j := Job{Queue: c.Queue, Value: c.Value}.waiting()
+	j := Job{Queue: c.Queue, Value: c.Value}.waitingWithDue()
 	j.MaxFailures = uint16(c.Attempts)
 	j.Terms = Terms{Since: now + subOrZero(c.After, c.Waited), Within: c.Within, Ordered: c.Ordered, hasTerms: true}
 	if c.Within != 0 && c.Stamp != nil {
@@ -107,7 +107,7 @@ func (a *App) take(c Command, e raft.Entry) Result {
 	a.evictRecordFor(w)
 	a.updateWorker(w, func(r *workerRecord) { r.Heard = max(r.Heard, c.Heard) })
 	a.advance(c.Queue, e.Time)
-	if a.hasWorkerRules() && a.jobs.queues[c.Queue].due(e.Time) > 0 {
+	if a.hasWorkerRules() && a.jobs.queues[c.Queue].countDue(e.Time) > 0 {
 		// More jobs have fallen due than one advance can change, and one of them may be older than all waiting jobs.
 		return Result{}
 	}
@@ -166,14 +166,14 @@ func (a *App) noteSigns(c Command) {
 // Cluster time never runs ahead, so it can prove that a job is late. Only the agent of the job's worker can prove that
 // a job is in time, and proposes an Expire if it cannot.
 func (a *App) advance(queue string, now raft.Time) {
-	for _, j := range a.jobs.at(queue, a.jobs.queues[queue].expiring.due(now)...) {
+	for _, j := range a.jobs.at(queue, a.jobs.queues[queue].expiring.dueBy(now)...) {
 		a.expire(j, tooLate)
 	}
-	for _, j := range a.jobs.at(queue, a.jobs.queues[queue].byState[Paused].due(now)...) {
-		a.jobs.store(j.waiting())
+	for _, j := range a.jobs.at(queue, a.jobs.queues[queue].byState[Paused].dueBy(now)...) {
+		a.jobs.store(j.waitingWithDue())
 	}
-	for _, j := range a.jobs.at(queue, a.jobs.queues[queue].byState[Scheduled].due(now)...) {
-		a.jobs.store(j.requeued())
+	for _, j := range a.jobs.at(queue, a.jobs.queues[queue].byState[Scheduled].dueBy(now)...) {
+		a.jobs.store(j.waitingAfresh())
 	}
 }
 
@@ -194,8 +194,9 @@ func (a *App) retryOrDrop(c Command, e raft.Entry) Result {
 	}
 	// interrupted has the workers that lose a running job.
 	var interrupted []worker
-	// Only a Retry that names a job lifts its deadline. A Retry of all jobs in a state leaves the late jobs as they
-	// are, because nobody has decided that those jobs are still wanted.
+	// A Retry of all jobs in a state leaves the late jobs as they are, because nobody has decided that those jobs are
+	// still wanted. Below lock.LevelBatches every Retry lifts deadlines, and such entries must replay with the same
+	// result.
 	keepsDeadlines := c.State != 0 && a.locks.Level() >= lock.LevelBatches
 	for _, j := range jobs {
 		switch {

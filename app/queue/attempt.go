@@ -96,9 +96,9 @@ func (a *App) expire(j Job, reason string) {
 // requeue lets a job wait again in its old turn, without a pause.
 func (a *App) requeue(j Job) {
 	if a.hasWorkerRules() {
-		j = j.requeued()
+		j = j.waitingAfresh()
 	}
-	a.jobs.store(j.waiting())
+	a.jobs.store(j.waitingWithDue())
 }
 
 // pause ends a failed attempt. The job waits before its next attempt, or is set aside if none is left.
@@ -153,10 +153,10 @@ func (a *App) afterWorkerLoss(j Job, now raft.Time) Job {
 	case !a.hasWorkerRules():
 		return j.failed(Waiting, a.reasonIfRoom(workerGone))
 	case a.workers.record(j.worker()).Begun == j.Receipt:
-		return a.afterFailure(j.requeued(), Waiting, workerGone)
+		return a.afterFailure(j.waitingAfresh(), Waiting, workerGone)
 	case j.Returns < freeReturns:
 		j.Returns++
-		return j.requeued()
+		return j.waitingAfresh()
 	}
 	j.State = Paused
 	j.Due = now + firstPause<<maxDoublings

@@ -42,7 +42,7 @@ func (a *App) collectBatch(w worker, o offer, most int) []Job {
 // which of the jobs is at fault.
 func (a *App) requeueBatch(batch []Job) {
 	for i, j := range batch {
-		batch[i] = j.requeued()
+		batch[i] = j.waitingAfresh()
 	}
 	a.jobs.storeOld(batch[0].Queue, batch)
 }

@@ -42,8 +42,8 @@ func (s *failureStreak) add(j, oldest Job, entry raft.Index) {
 }
 
 // has reports whether the worker is known to have failed a job in this streak. A record has a fixed size, and so cannot
-// list all failed jobs. Workers take the oldest job first, so the oldest and the last job are enough for the queue to
-// make progress.
+// list all failed jobs. It lists the oldest one, which all workers are offered first. That job is therefore done or set
+// aside in the end, and the next one then becomes the oldest.
 func (s failureStreak) has(job uint64) bool { return job == s.OldestJob || job == s.LastJob }
 
 // referenceWorker returns the token of the worker whose failures say most about a job. That is the worker that has most

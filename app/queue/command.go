@@ -41,7 +41,7 @@ var ErrBadCommand = errors.New("invalid call for a queue")
 // Kind is the kind of a Command. The numbers are stored.
 type Kind uint8
 
-// Each kind is listed with the fields of Command that it uses.
+// Each kind is listed with its main fields. The comments in Command name the further ones.
 const (
 	Put    Kind = 1 // Value, More, Attempts
 	Take   Kind = 2 // Lock, Token, Batch
@@ -87,7 +87,7 @@ type Command struct {
 	// The fields from here on need lock.LevelWorkers. Times are in milliseconds.
 	//
 	// Ordered makes all later jobs wait until the job of a Put is done or set aside.
-	Ordered bool `cbor:"12,keyasint,omitempty"` // Put: later jobs wait through its failures
+	Ordered bool `cbor:"12,keyasint,omitempty"`
 	// After delays the job of a Put.
 	After raft.Time `cbor:"13,keyasint,omitempty"`
 	// Within is the time in which an attempt must begin, counted from the end of After. The value 0 sets no deadline.
@@ -108,7 +108,7 @@ type Command struct {
 	// The fields from here on need lock.LevelBatches.
 	//
 	// More has the values of further jobs of a Put. All jobs of the Put are stored, or none.
-	More [][]byte `cbor:"22,keyasint,omitempty"` // Put: the values of further jobs; all are stored, or none
+	More [][]byte `cbor:"22,keyasint,omitempty"`
 	// Batch is the greatest number of jobs that a Take accepts at once.
 	Batch uint64 `cbor:"23,keyasint,omitempty"`
 }
@@ -297,8 +297,9 @@ const (
 // Result is the result of a Command.
 type Result struct {
 	Outcome Outcome
-	// ID is the first job of a Put or Take, or 0 if a Take got no job. After a Retry or a Drop it is 0 if the range is
-	// finished. Otherwise a further command has to go on from ID to Last.
+	// ID is the first job of a Put or Take, or 0 if a Take got no job. For a PutMany it is the first job of the last
+	// stored put. After a Retry or a Drop it is 0 if the range is finished. Otherwise a further command has to go on
+	// from ID to Last.
 	ID   uint64
 	Last uint64
 	// Count is the number of jobs that a Retry or a Drop has changed, or of puts that a PutMany has stored.

@@ -18,9 +18,9 @@
 //	Failed, Paused            Retry                                        Waiting
 //	any                       Drop                                         (gone)
 //
-// Only Done and Drop remove a job. Each step is one entry of the log, so time alone changes no job. A job in the state
-// Failed is said to be set aside. The pause after a failure is 1 s, and doubles with each failure that has counted, up
-// to 256 s.
+// Only Done, Drop and the restore of a backup (App.Adopt) remove a job. The sections on batches and on late commands
+// add further ways. Each step is one entry of the log, so time alone changes no job. A job in the state Failed is said
+// to be set aside. The pause after a failure is 1 s, and doubles with each failure that has counted, up to 256 s.
 //
 // # Order
 //
@@ -40,8 +40,8 @@
 //
 //   - The worker's last attempt succeeded.
 //   - Neither the worker nor the job has failed before.
-//   - The worker is the reference worker, which is the one that has most recently done a job, and no other worker might
-//     still succeed with the job.
+//   - The worker is the reference worker, and no other worker might still succeed with the job. The reference worker is
+//     the one that has most recently done a job, or the oldest worker if none has done one.
 //
 // Two further rules keep failing workers from wasting attempts (offer.go):
 //
@@ -52,29 +52,32 @@
 // # Lost attempts
 //
 // The end of a lock is a failure only if the job is known to have begun, which means that its worker called its agent
-// after the job was sent. The job then waits again without a pause. Ten times, a job that is given back or lost before
-// it began simply waits again. After that, a Return is a failure, and a loss gives the job the longest pause. A Return
-// that says that the job has not run is always free.
+// after the job was sent. The job then waits again without a pause. Ten times in all, a job simply waits again after a
+// Return, or after a loss of its worker before it began. After that, a Return is a failure, and a loss gives the job
+// the longest pause. A Return that says that the job has not run is always free.
 //
 // # Batches
 //
 // One Put may store many jobs, and one Take may hand out many (batch.go). The jobs of a take share a receipt, and a
 // report on the first job counts for all. Done also names the last job, so that it finds the batch after the end of the
-// lock. A batch that is not done counts against no job and no worker. Only a job that was never handed out joins a
-// batch, so the next attempt at each of those jobs is a single one, to which the rules on blame apply.
+// lock. A batch that is not done counts against no job and no worker, and its jobs wait again without a pause. Only a
+// job that was never handed out joins a batch, so the next attempt at each of those jobs is a single one, to which the
+// rules on blame apply.
 //
 // # Times
 //
 // Cluster time may lag, but never runs ahead. So it proves that a job is not early. The agent of a job's worker proves
 // that the job is not late, with package stamp, when the job is sent and again when it begins. An attempt that has
-// begun may outlast the deadline. Only a Retry that names the job lifts its deadline.
+// begun may outlast the deadline. A Retry of a range of IDs lifts the deadlines of the jobs that were set aside. A
+// Retry of all jobs in a state does not.
 //
 // # Repeated and late commands
 //
 // A lock has at most one job or batch of a queue, and a further Take changes nothing. So a worker that has missed an
 // answer just asks again. A Take gives the job a receipt, which is the index of its entry. Done, Fail and Return name
 // the receipt, so a late report cannot touch a later attempt. The receipt outlasts the lock: work that is finished
-// during an outage counts, unless another worker has taken the job since. Put, Retry and Drop need an idempotency key.
+// during an outage counts, unless another worker has taken the job since. Likewise, a late Return of a job that never
+// ran brings the job back from the state Failed. Put, Retry and Drop need an idempotency key.
 //
 // # Room
 //
@@ -86,8 +89,8 @@
 //
 // All limits and pauses are constants of the format, because every release must compute the same state from a log.
 // Commands need lock.LevelQueues. The rules on order, blame and times come with lock.LevelWorkers. Below that level, a
-// worker gets the oldest waiting job, and every Fail and every end of a lock counts against the job. Batches come with
-// lock.LevelBatches.
+// worker gets the oldest waiting job, and every Fail and every end of a lock counts against the job. lock.LevelBatches
+// brings batches and 16 further queues. Below it, every Retry lifts deadlines.
 //
 // # The code around this package
 //

@@ -12,8 +12,8 @@ import (
 type queueIndex struct {
 	// byState lists each job exactly once. See placeOf for the order.
 	byState [Scheduled + 1]places
-	// ready lists the waiting jobs by their turn. Each of them is also in either fresh or retries.
-	ready places
+	// byTurn lists the waiting jobs by their turn. Each of them is also in either fresh or retries.
+	byTurn places
 	// fresh lists the waiting jobs that do not come from a pause, by their turn.
 	fresh places
 	// retries lists the waiting jobs that come from a pause, by the end of that pause.
@@ -34,7 +34,7 @@ func (x *queueIndex) change(j Job, edit func(places, place) places) {
 		return
 	}
 	if j.State == Waiting {
-		x.ready = edit(x.ready, j.turn())
+		x.byTurn = edit(x.byTurn, j.turn())
 		if j.Due == 0 {
 			x.fresh = edit(x.fresh, j.turn())
 		} else {
@@ -50,7 +50,7 @@ func (x *queueIndex) change(j Job, edit func(places, place) places) {
 }
 
 func (x *queueIndex) lists() []*places {
-	all := []*places{&x.ready, &x.fresh, &x.retries, &x.ordered, &x.expiring}
+	all := []*places{&x.byTurn, &x.fresh, &x.retries, &x.ordered, &x.expiring}
 	for s := range x.byState {
 		all = append(all, &x.byState[s])
 	}
@@ -121,8 +121,8 @@ func (ps places) without(p place) places {
 	return slices.Delete(ps, i, i+1)
 }
 
-// due returns up to maxJobsPerEntry places whose time has come. The ranks must be cluster times.
-func (ps places) due(now raft.Time) places {
+// dueBy returns up to maxJobsPerEntry places whose time has come. The ranks must be cluster times.
+func (ps places) dueBy(now raft.Time) places {
 	return ps[:min(ps.before(place{rank: uint64(now) + 1}), maxJobsPerEntry)]
 }
 
@@ -134,9 +134,9 @@ func (ps places) firstTime() raft.Time {
 	return raft.Time(ps[0].rank)
 }
 
-// due counts the jobs that the next advance would change.
-func (x queueIndex) due(now raft.Time) int {
-	return len(x.byState[Paused].due(now)) + len(x.byState[Scheduled].due(now)) + len(x.expiring.due(now))
+// countDue counts the jobs that the next advance would change.
+func (x queueIndex) countDue(now raft.Time) int {
+	return len(x.byState[Paused].dueBy(now)) + len(x.byState[Scheduled].dueBy(now)) + len(x.expiring.dueBy(now))
 }
 
 // heldBy returns the running jobs of a lock.

@@ -78,7 +78,8 @@ type Terms struct {
 // while the state is full.
 type Progress struct {
 	State State
-	// Attempts counts how often the job was handed out. Nothing resets it.
+	// Attempts counts how often the job was handed out. It is not the limit in Command.Attempts, which becomes
+	// MaxFailures. Nothing resets it.
 	Attempts uint32
 	// Failures counts the failures that were blamed on the job. The job is set aside at MaxFailures. A Retry resets it.
 	Failures    uint16
@@ -92,7 +93,7 @@ type Progress struct {
 	// still counts. A restore clears it.
 	Receipt raft.Index
 	// Due is the cluster time at which a paused or scheduled job starts to wait. A job keeps the end of its pause while
-	// it waits, which marks it as a retry. Any other way back to Waiting clears Due.
+	// it waits, which marks it as a retry. From lock.LevelWorkers on, any other way back to Waiting clears Due.
 	Due raft.Time
 	// Worker is the ID of the device of the last attempt.
 	Worker [raft.NodeIDLen]byte
@@ -112,15 +113,15 @@ func (j Job) taken(device raft.NodeID, token, receipt raft.Index) Job {
 	return j
 }
 
-func (j Job) waiting() Job {
+func (j Job) waitingWithDue() Job {
 	j.State = Waiting
 	return j
 }
 
-// requeued returns the job as waiting, and no longer marked as a retry, so that any worker may take it.
-func (j Job) requeued() Job {
+// waitingAfresh returns the job as waiting, and no longer marked as a retry, so that any worker may take it.
+func (j Job) waitingAfresh() Job {
 	j.Due = 0
-	return j.waiting()
+	return j.waitingWithDue()
 }
 
 // failed returns the job with one more failure. Its state is next if attempts are left, and Failed otherwise.

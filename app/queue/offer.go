@@ -22,11 +22,11 @@ type offer struct {
 // The caller holds mu.
 func (a *App) offer(w worker, now raft.Time) offer {
 	x := a.jobs.queues[w.queue]
-	if len(x.ready) == 0 {
+	if len(x.byTurn) == 0 {
 		return offer{}
 	}
 	if !a.hasWorkerRules() {
-		return offer{job: x.ready[0]}
+		return offer{job: x.byTurn[0]}
 	}
 	next, changesAt := a.choose(w, now)
 	if len(next) == 0 || x.holdsBack(next[0]) {
@@ -46,7 +46,7 @@ func (a *App) choose(w worker, now raft.Time) (turns places, changesAt raft.Time
 	x := a.jobs.queues[w.queue]
 	workers := a.workers.byQueue[w.queue]
 	r := workers[w.token]
-	first, _ := a.jobs.job(w.queue, x.ready[0].id)
+	first, _ := a.jobs.job(w.queue, x.byTurn[0].id)
 	mayRotate := len(workers) == 1 && len(x.ordered) == 0
 	switch backoffEnd := r.backoffUntil(); {
 	case now < backoffEnd && workers.hasUsableIdleWorker(x):
@@ -60,7 +60,8 @@ func (a *App) choose(w worker, now raft.Time) (turns places, changesAt raft.Time
 		return nil, backoffEnd
 	case r.isBroken() && mayRotate:
 		// A lone broken worker takes the retry that has waited longest, and not the oldest job. Each job thus gets its
-		// next attempt before any job loses its last one.
+		// next attempt before any job loses its last one. Ordered jobs rule that out, because they may hold the chosen
+		// job back.
 		longest, _ := a.jobs.job(w.queue, x.retries[0].id)
 		return places{longest.turn()}, 0
 	case first.isReserved(now) && workers.hasBetterWorker(w.token, first.ID):
@@ -75,7 +76,7 @@ func (a *App) choose(w worker, now raft.Time) (turns places, changesAt raft.Time
 		}
 		return places{longest.turn()}, first.Due + retryReservation
 	}
-	return x.ready, 0
+	return x.byTurn, 0
 }
 
 // isReserved reports whether a waiting job is a retry whose reservation for a better worker has not ended. A job with a
@@ -97,9 +98,9 @@ func (x queueIndex) hasFresh() bool { return len(x.fresh) > 0 && !x.holdsBack(x.
 // takeable counts the waiting jobs that no older job holds back.
 func (x queueIndex) takeable() int {
 	if len(x.ordered) == 0 {
-		return len(x.ready)
+		return len(x.byTurn)
 	}
-	return x.ready.before(place{x.ordered[0].rank, x.ordered[0].id + 1})
+	return x.byTurn.before(place{x.ordered[0].rank, x.ordered[0].id + 1})
 }
 
 // awaitsSign reports whether the offer waits for a sign of life from the worker of the running job j. r is the record

@@ -55,7 +55,7 @@ func (a *App) oldest(queue string) (since raft.Time) {
 		return 0
 	}
 	x := a.jobs.queues[queue]
-	candidates := slices.Concat(x.ready[:min(len(x.ready), 1)], x.firstRunning())
+	candidates := slices.Concat(x.byTurn[:min(len(x.byTurn), 1)], x.firstRunning())
 	if paused := x.byState[Paused]; len(paused) > 0 {
 		candidates = append(candidates, slices.MinFunc(paused, func(p, q place) int { return cmp.Compare(p.id, q.id) }))
 	}
@@ -237,7 +237,7 @@ func (a *App) Prospect(queue string, token raft.Index, now raft.Time) Prospect {
 	w := worker{queue, token}
 	x := a.jobs.queues[queue]
 	o := a.offer(w, now)
-	p := Prospect{Ready: x.due(now), Ahead: a.idle.ahead(w), Changed: a.nextChange(), aliveAfter: o.aliveAfter}
+	p := Prospect{Ready: x.countDue(now), Ahead: a.idle.ahead(w), Changed: a.nextChange(), aliveAfter: o.aliveAfter}
 	p.Unlisted = a.hasWorkerRules() && !a.workers.has(w)
 	if p.Ready == 0 {
 		p.NextDue = earliest(x.byState[Paused].firstTime(), x.byState[Scheduled].firstTime(), o.changesAt)

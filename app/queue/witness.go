@@ -86,8 +86,9 @@ func (w *Witness) Prospect(queue string, held lock.Held, now raft.Time) (Prospec
 		take.Heard = w.heard[held.Token]
 	}
 	if take.Heard < p.aliveAfter {
-		// This worker has not called since the job became ready, and so holds up the next job once it has taken one.
-		// Only one of the takes of such workers can succeed.
+		// This worker has not called since the job became ready, and the idle workers ahead of it probably have not
+		// either. Whichever of them takes a job blocks all newer jobs until it is heard. So only one take can succeed,
+		// and the others should not be proposed.
 		p.Ready = min(p.Ready, 1)
 	}
 	return p, take

@@ -32,8 +32,8 @@ var (
 
 // Box is the outbox of a device. Its methods may be called from any goroutine.
 type Box struct {
-	// NewBacklog is woken when an empty backlog gets a job.
-	NewBacklog wakeup.Signal
+	// BacklogBegun is woken when an empty backlog gets a job.
+	BacklogBegun wakeup.Signal
 
 	path string
 	// openErr is why Open could not read the file, or nil. It never changes afterwards.
@@ -67,8 +67,8 @@ type Box struct {
 	refusal Refusal
 }
 
-// Refusal describes the last put that found no room. It is cleared when its queue gets a job in or out, or when the
-// outbox becomes empty.
+// Refusal describes the last put that was not stored, as for lack of room. It is cleared when its queue gets a job in
+// or out, or when the outbox becomes empty.
 type Refusal struct {
 	Queue string
 	Why   error
@@ -78,7 +78,7 @@ type Refusal struct {
 // too. State reports a file that cannot be used.
 func Open(path string, read Reader) *Box {
 	b := &Box{
-		NewBacklog: wakeup.New(), path: path, moved: make(chan struct{}),
+		BacklogBegun: wakeup.New(), path: path, moved: make(chan struct{}),
 		backlogs: map[string]Backlog{}, acceptedKeys: map[digest]uint32{}, claims: map[string]chan struct{}{},
 	}
 	if err := b.load(read); err != nil {
@@ -270,7 +270,7 @@ func (b *Box) Forwarded(from Backlog, jobs []Job) {
 			b.unsweptFrom = time.Now()
 		}
 	})
-	b.FoundRoom(from.Queue)
+	b.EndRefusal(from.Queue)
 }
 
 // Stalled notes that the jobs of a queue cannot be forwarded now, and why.
@@ -281,8 +281,8 @@ func (b *Box) Stalled(queue string, obstacle error) {
 	})
 }
 
-// FoundRoom clears the Refusal if it is about this queue, or if the outbox is empty.
-func (b *Box) FoundRoom(queue string) {
+// EndRefusal clears the Refusal if it is about this queue, or if the outbox is empty.
+func (b *Box) EndRefusal(queue string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, bl := range b.backlogs {

@@ -91,7 +91,7 @@ func TestPutsBesideForwardingKeepTheirOrder(t *testing.T) {
 	for slices.Min(next) < each {
 		backlogs := b.State().Backlogs
 		if len(backlogs) == 0 {
-			<-b.NewBacklog
+			<-b.BacklogBegun
 			continue
 		}
 		jobs := jobsOf(t, b)

@@ -19,8 +19,8 @@ const (
 // Put is a job with what is known of its caller.
 type Put struct {
 	Job
-	// Later has further jobs of the same queue. They are stored together with Job, or not at all.
-	Later []Job
+	// FurtherJobs has further jobs of the same queue. They are stored together with Job, or not at all.
+	FurtherJobs []Job
 	// User names the caller, and then the groups around it, as in fair.Claim.
 	User []string
 	// Repeatable means that the caller has chosen Job.Key, and may repeat the put with it. The outbox then remembers
@@ -31,13 +31,13 @@ type Put struct {
 
 func (p *Put) jobs() []*Job {
 	all := []*Job{&p.Job}
-	for i := range p.Later {
-		all = append(all, &p.Later[i])
+	for i := range p.FurtherJobs {
+		all = append(all, &p.FurtherJobs[i])
 	}
 	return all
 }
 
-// addTo returns the backlog with the jobs of the put appended. The jobs already have their numbers.
+// addTo returns the backlog with the jobs of the put appended. Its numbers are right only if the jobs have theirs.
 func (p *Put) addTo(bl Backlog) Backlog {
 	for _, j := range p.jobs() {
 		bl = bl.with(*j)
@@ -66,7 +66,7 @@ func (b *Box) Add(p Put) error {
 		b.store(b.admitPending())
 	}
 	if own.err == nil {
-		b.FoundRoom(p.Queue)
+		b.EndRefusal(p.Queue)
 	}
 	return own.err
 }
@@ -127,7 +127,7 @@ func (b *Box) store(admitted []*pendingPut) {
 		if bl.Jobs == 0 {
 			// backlogOf may have drawn a different series than the one that is now stored in the jobs.
 			bl.series = p.Series
-			b.NewBacklog.Wake()
+			b.BacklogBegun.Wake()
 		}
 		b.backlogs[p.Queue] = p.addTo(bl)
 		if p.Repeatable {
@@ -295,7 +295,7 @@ func (b *Box) Drop(queue string) (int, error) {
 	bl := b.backlogs[queue]
 	b.mu.Unlock()
 	if bl.Jobs == 0 {
-		b.FoundRoom(queue)
+		b.EndRefusal(queue)
 		return 0, b.openErr
 	}
 	var keys map[digest]bool
@@ -310,8 +310,8 @@ func (b *Box) Drop(queue string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	// FoundRoom must run after the backlog is gone, and after mu is unlocked.
-	defer b.FoundRoom(queue)
+	// EndRefusal must run after the backlog is gone, and after mu is unlocked.
+	defer b.EndRefusal(queue)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	maps.DeleteFunc(b.acceptedKeys, func(key digest, _ uint32) bool { return keys[key] })

@@ -10,12 +10,13 @@
 //  2. The jobs of one queue keep their order. A put may bypass the outbox only while its backlog is empty
 //     (Box.AwaitEmpty).
 //  3. A repeated put is stored once. The outbox remembers the last 65,536 idempotency keys of its callers, also after
-//     their jobs are forwarded.
-//  4. A backlog may take half of the room that the other backlogs leave.
+//     their jobs are forwarded. It forgets the keys of the jobs that are dropped.
+//  4. A backlog may take half of the room that the other backlogs leave. The last room, and the last of the 256
+//     backlogs, are kept for small users (package fair).
 //  5. A full card refuses a put, and a later put may succeed. After any other error of the file, nothing more is
 //     written until the next Open. Jobs that can still be read are still forwarded.
 //
-// # Forwarding writes nothing first
+// # Forwarding needs no write to the card
 //
 // The idempotency key of a proposal follows from its first job, and from the number of refusals that this job has met.
 // The cluster answers a repeated key with the first result. So after a power cut, a device derives the same keys in the
@@ -44,8 +45,10 @@
 // What one damaged page costs depends on its kind:
 //
 //   - A leaf costs its jobs. If large jobs share a run of pages, the first page of the run costs all of them.
-//   - A branch costs no job. Jobs that the newest commit had removed may return.
-//   - The root costs the newest commit, because the commit before is used. Jobs that were removed earlier may return.
+//   - A branch costs no job, unless release 0.6 has begun the backlog. Jobs that the newest commit had removed may
+//     return.
+//   - The root page of the whole database costs the newest commit, because the commit before is used. Jobs that were
+//     removed earlier may return.
 //   - The header of the newest commit costs that commit. Nothing is reported, because a power cut looks the same.
 //
 // All jobs are lost if the bounds cannot be reached: if both headers are damaged, or if the file is cut short before

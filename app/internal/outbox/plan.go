@@ -41,7 +41,8 @@ func (p *Planner) Plan(front []Job, knows func(key string) bool, canGroup bool) 
 		*p = Planner{job: name, alone: first.Proposed}
 	}
 	groupKey := fmt.Sprintf("%s/%d+", p.job, p.refusals)
-	// This group was proposed before. Its stored result says how many of the jobs the cluster has taken.
+	// This group was proposed before. Its stored result says how many of the jobs the cluster has taken, so no job is
+	// left out here: nothing is stored again.
 	if knows(groupKey) {
 		return Proposal{Key: groupKey, Jobs: groupOf(front, func(Job) bool { return false }), Grouped: true, Known: true}
 	}
@@ -59,7 +60,8 @@ func (p *Planner) Plan(front []Job, knows func(key string) bool, canGroup bool) 
 }
 
 // groupOf returns the first job, and the following jobs up to one that must go alone. It also stops at a gap in the
-// numbers and at a new series, so that the count in a repeated result covers only jobs that the first proposal had.
+// numbers and at a new series. A repeated proposal only gets the count of the first result. If a job had been lost or
+// added in between, that count would confirm a job which the cluster never got.
 func groupOf(front []Job, goesAlone func(Job) bool) []Job {
 	for i := 1; i < len(front); i++ {
 		if !front[i].follows(front[i-1]) || goesAlone(front[i]) {

@@ -16,8 +16,9 @@ const (
 	// unknown field for damage.
 	batchVersion = 2
 
-	jobsBucket   = "jobs"
-	keysBucket   = "keys"
+	jobsBucket = "jobs"
+	keysBucket = "keys"
+	// The stored name of the bucket of bounds is part of the format.
 	boundsBucket = "lines"
 	numberBytes  = 8
 	// jobOverhead is about the number of bytes that the file needs for a job, beside its queue's name, its command and

@@ -88,8 +88,8 @@ var ErrUnused = errors.New("no container was made from the present files")
 
 // Reread returns the project as its files describe it now, and its configuration. The files must be those from
 // which the containers were made: that is root's consent to them. It also stores the origin of each part.
-func (p *Project) Reread(ctx context.Context, made []HandMade, known reconcile.Making) (next *Project, resolved []byte, err error) {
-	known = p.Making(known, made)
+func (p *Project) Reread(ctx context.Context, made []HandMade, known reconcile.MadeFrom) (next *Project, resolved []byte, err error) {
+	known = p.MadeFrom(known, made)
 	if known.Files != filesStamp(p.spec) {
 		return nil, nil, ErrUnused
 	}
@@ -138,7 +138,7 @@ func (p *Project) reread(ctx context.Context) (next *Project, resolved []byte, e
 }
 
 // RunsByHand reports whether a person's containers run, and would be adopted with the present files.
-func (p *Project) RunsByHand(ctx context.Context, known reconcile.Making) bool {
+func (p *Project) RunsByHand(ctx context.Context, known reconcile.MadeFrom) bool {
 	made, _ := p.HandMade(ctx) // without an answer, none counts
 	if !slices.ContainsFunc(made, HandMade.Runs) {
 		return false
@@ -163,8 +163,8 @@ func filesStamp(spec service.Spec) string {
 	return fmt.Sprint(times)
 }
 
-// Making adds the present containers and files to what is known.
-func (p *Project) Making(known reconcile.Making, made []HandMade) (look reconcile.Making) {
+// MadeFrom adds the present containers and files to what is known.
+func (p *Project) MadeFrom(known reconcile.MadeFrom, made []HandMade) (look reconcile.MadeFrom) {
 	if len(made) == 0 {
 		return look
 	}
@@ -172,13 +172,13 @@ func (p *Project) Making(known reconcile.Making, made []HandMade) (look reconcil
 		look.Containers = append(look.Containers, h.ID)
 	}
 	look.Files = filesStamp(p.spec)
-	return known.Then(look)
+	return known.WithLook(look)
 }
 
 // misfits tells how the containers differ from the files, by the name of their part.
-func (p *Project) misfits(ctx context.Context, made []HandMade, known reconcile.Making) (map[string]error, error) {
+func (p *Project) misfits(ctx context.Context, made []HandMade, known reconcile.MadeFrom) (map[string]error, error) {
 	made = slices.DeleteFunc(slices.Clone(made), func(h HandMade) bool { return !slices.Contains(p.Parts(), h.Part) })
-	if len(made) == 0 || p.Making(known, made).Files != filesStamp(p.spec) { // also a change while they were read
+	if len(made) == 0 || p.MadeFrom(known, made).Files != filesStamp(p.spec) { // also a change while they were read
 		return nil, ErrUnused
 	}
 	changes, err := p.Changes(ctx)

@@ -14,7 +14,7 @@ func TestOnlyANewContainerGivesConsentToAnEdit(t *testing.T) {
 	p := webWith(t, "")
 	p.spec.Compose = filepath.Join(dir, "compose.yaml")
 	made := []HandMade{{ID: "a"}, {ID: "b"}}
-	known := p.Making(reconcile.Making{}, made)
+	known := p.MadeFrom(reconcile.MadeFrom{}, made)
 	if err := os.WriteFile(filepath.Join(dir, ".env"), []byte("TAG=2"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -23,7 +23,7 @@ func TestOnlyANewContainerGivesConsentToAnEdit(t *testing.T) {
 			t.Errorf("with %v: %v", left, err)
 		}
 	}
-	if got := p.Making(known, []HandMade{{ID: "a"}, {ID: "c"}}); got.Files != filesStamp(p.spec) {
+	if got := p.MadeFrom(known, []HandMade{{ID: "a"}, {ID: "c"}}); got.Files != filesStamp(p.spec) {
 		t.Errorf("a new container has %+v", got)
 	}
 }

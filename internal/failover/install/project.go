@@ -79,7 +79,7 @@ func (d *draft) lookAtProject(ctx context.Context, root failover.Root) error {
 		compare = project.ChangesOnHolder
 		file := memory.File{Root: root, Name: d.Spec.Name}
 		known, _ := file.Load() // without it, the containers count as new
-		d.byHand = slices.Equal(d.Spec.Meant, d.previous.Spec.Meant) && project.RunsByHand(ctx, known.Making)
+		d.byHand = slices.Equal(d.Spec.Meant, d.previous.Spec.Meant) && project.RunsByHand(ctx, known.MadeFrom)
 	}
 	changes, err := compare(ctx)
 	if err != nil {

@@ -9,7 +9,8 @@
 //
 //   - It starts or thaws a program only after a renewal. It never extends the program's time beyond 75 % of the TTL, or
 //     of a short lease, after the request for the last renewal. Only a stored or forced pin stands in for a renewal.
-//   - It releases the lock only after the event Exited, so the next holder never meets a process of the program.
+//   - Once it has started a program, it releases the lock only after the event Exited. So the next holder never meets a
+//     process of the program.
 //
 // # States
 //
@@ -20,8 +21,11 @@
 //	                     ▼
 //	                    Done
 //
-// Each state without a process may also go straight to HandingOver. A program that may be frozen goes from Running to
-// Paused in place of Stopping, and from there back to Running, or to Killing.
+// The drawing leaves these ways out. The end of the program leads from any state with a process to Backoff or
+// HandingOver, and so does a failure in Preparing or Starting. Confirming and Backoff go to HandingOver when the tenure
+// ends. A lost lock or a hung program skips Stopping. Waiting goes to Done if the lock is not acquired. A program that
+// may be frozen goes from Running to Paused, and from there back to Running, or to Killing. A survivor of an earlier
+// driver begins in Paused.
 //
 // # When renewals fail
 //
@@ -33,11 +37,12 @@
 //	 80   the virtual IP expires, if the driver hangs (Term.Deadline)
 //	100   another device may start the program
 //
-// These phases are those of the tenure (lock.Tenure), which always goes by the TTL. The lease has the same phases, but
-// goes by the short lease if the lock has one. The answer that the lock is lost ends the tenure at once.
+// These phases are those of the tenure (lock.Tenure), which always goes by the TTL. If the lock has a short lease, that
+// replaces the TTL for the times 70, 75 and 100, so the program gets no SIGTERM before it is fenced. The answer that
+// the lock is lost ends the tenure at once.
 //
 // A program that may be frozen is paused at 70 % of its lease instead, and is thawed by the next renewal (freeze.go).
-// It is killed if the lock is lost, if it has been paused for MaxPause, or if it is to stop after its tenure has ended.
+// It is killed if the lock is lost, MaxPause after 75 % of the TTL, or if it is to stop after its tenure has ended.
 //
 // # When the program ends
 //
@@ -53,7 +58,8 @@
 //
 // Each call for the lock has a priority (restartPolicy.priority). From first to last, these are: the preferred device
 // and the device where a failing program has last worked; any device, if none is preferred; a device that is not the
-// preferred one; a device that differs from the holder; and a device on which the program has failed.
+// preferred one; a device whose program or configuration differs from the holder's (Surveyed.Last); and a device on
+// which the program has failed.
 //
 // The preferred device also takes the lock back from a running holder, after it has waited for a minute. That wait
 // doubles each time the device loses the lock within an hour, up to an hour. It is an hour after a person has moved the

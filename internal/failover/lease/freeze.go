@@ -6,13 +6,13 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// MaxPause is the time after which a frozen program is killed.
+// MaxPause is how long a program may stay frozen beyond the guard's time in its tenure. It is then killed.
 const MaxPause = 15 * minute
 
 // freezeState is what is known under one token about pausing the program.
 type freezeState struct {
 	// allowed means that the program may be frozen. Each renewal sets it from its answer, and the loss of the lock
-	// clears it.
+	// clears it. So does an agent that refuses late renewals.
 	allowed bool
 	// disconnected means that the action Disconnect has been returned since the last renewal.
 	disconnected bool
@@ -42,8 +42,8 @@ func (m *Machine) mayOutlastTenure() bool {
 
 func (m *Machine) pauseEnd() raft.Time { return m.holding.tenure.GuardAt() + MaxPause }
 
-// pause fences the program at the end of its lease. It freezes the program if that is allowed, and otherwise kills it.
-func (m *Machine) pause() {
+// fenceAtLeaseEnd fences the program at the end of its lease. It freezes the program if that is allowed, and otherwise kills it.
+func (m *Machine) fenceAtLeaseEnd() {
 	if !m.holding.freeze.allowed {
 		m.kill()
 		return
@@ -72,7 +72,7 @@ func (m *Machine) followPause() {
 		}
 	// Even a program that is to stop is thawed first, so that it can stop in an orderly way.
 	case m.holding.files == inPlace:
-		m.resume()
+		m.thaw()
 	case m.holding.leaving:
 		m.kill()
 	case m.holding.files == absent:
@@ -81,9 +81,9 @@ func (m *Machine) followPause() {
 	}
 }
 
-// resume thaws the program. Resume is added as a request, so that it follows the Watchdog of this step. A driver that
+// thaw thaws the program. Resume is added as a request, so that it follows the Watchdog of this step. A driver that
 // hangs between the two is then killed before it can thaw the program too late.
-func (m *Machine) resume() {
+func (m *Machine) thaw() {
 	m.enter(Running)
 	m.log("the lease is renewed, and the service runs again")
 	m.status("runs here")

@@ -62,7 +62,7 @@ func (m *Machine) continueHandover() {
 // sent for the whole TTL, and not only for the part in which the program may run. Otherwise a stall during a planned
 // move would cost the last changes. Under a forced pin the result is false, because no standby is there to wait for.
 func (m *Machine) isStillExclusive() bool {
-	return !m.pin.forced && !m.holding.renewal.ended && m.now < m.holding.renewal.leasedUntil
+	return !m.pin.forced && !m.holding.renewal.ended && m.now < m.holding.renewal.exclusiveUntil
 }
 
 func (m *Machine) saved(revision string) {
@@ -97,7 +97,7 @@ func (m *Machine) startRelease() {
 		m.policy.failures.lackedData = true
 	}
 	if !m.holding.yielded {
-		m.policy.lost(m.now-m.holding.began, errors.Is(result, ErrMoved))
+		m.policy.noteHoldingEnded(m.now-m.holding.began, errors.Is(result, ErrMoved))
 	}
 	if m.cfg.Job && result == nil && m.stopped == nil {
 		m.ask(Record{Took: m.now - m.holding.began})

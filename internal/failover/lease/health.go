@@ -21,15 +21,15 @@ type run struct {
 	began raft.Time
 	// up means that the program serves its clients, by the last Progressed.
 	up bool
-	// wasUp means that the program has been up and healthy at some time in this run. A run without that counts like a
+	// hasServed means that the program has been up and healthy at some time in this run. A run without that counts like a
 	// failed start.
-	wasUp bool
+	hasServed bool
 	// partFails means that a part of the program is in a crash loop, by the last Progressed.
 	partFails bool
 	// healthy means that the program is up, and that its last check has passed, if it has a check.
 	healthy bool
-	// wasHealthy means that a check has passed since the program last came up.
-	wasHealthy bool
+	// passedSinceUp means that a check has passed since the program last came up.
+	passedSinceUp bool
 	// failedChecks counts the failed checks in a row after a check that has passed.
 	failedChecks int
 	// waitsFor says why the program is not healthy, and why has the code of that reason.
@@ -47,13 +47,14 @@ type run struct {
 // package manager would count as a hang.
 func (m *Machine) progressed(p Progressed) {
 	// A program that waits for a person may never become healthy, and so would stay reported as failing. The report of
-	// the crash loop therefore ends here.
-	partRecovered := m.run.partFails && !p.Up
-	waits := partRecovered || p.Why.Cause == api.CauseAwaitsPerson
+	// the crash loop therefore ends here. The same holds if a part has left its crash loop while the program is not up
+	// yet.
+	loopEnded := m.run.partFails && !p.Up
+	waits := loopEnded || p.Why.Cause == api.CauseAwaitsPerson
 	if waits && !p.Failing {
 		m.policy.failures.looping = false
 	}
-	m.run = run{began: m.run.began, wasUp: m.run.wasUp, killedFor: m.run.killedFor, up: p.Up, partFails: p.Failing, waitsFor: p.Detail, why: p.Why}
+	m.run = run{began: m.run.began, hasServed: m.run.hasServed, killedFor: m.run.killedFor, up: p.Up, partFails: p.Failing, waitsFor: p.Detail, why: p.Why}
 	if m.state == Paused {
 		m.run.healthy = p.Up && !m.cfg.Checked
 		return
@@ -76,7 +77,7 @@ func (m *Machine) checked(err error) {
 		r.healthy = false
 		r.recoverAt = 0
 		r.waitsFor = "the health check fails: " + err.Error()
-		if r.wasHealthy {
+		if r.passedSinceUp {
 			r.failedChecks++
 		}
 		return
@@ -86,8 +87,8 @@ func (m *Machine) checked(err error) {
 	}
 	r.healthy = true
 	r.waitsFor = ""
-	r.wasUp = true
-	r.wasHealthy = true
+	r.hasServed = true
+	r.passedSinceUp = true
 	r.failedChecks = 0
 }
 

@@ -156,7 +156,7 @@ func (m *Machine) followWithProgram() {
 	case m.state == Paused:
 		m.followPause()
 	case m.lease().Phase(m.now) == lock.Over:
-		m.pause()
+		m.fenceAtLeaseEnd()
 	default:
 		if m.term() != m.holding.term {
 			m.do(Extend{m.issueTerm()})

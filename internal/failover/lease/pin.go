@@ -14,18 +14,18 @@ type pinStep uint8
 
 const (
 	noPinStep pinStep = iota
-	// The step resuming asks the cluster whether the stored pin is still in force.
-	resuming
-	// The step discarding removes a stored pin that is no longer in force.
-	discarding
+	// The step checkingStored asks the cluster whether the stored pin is still in force.
+	checkingStored
+	// The step forgettingLost removes a stored pin that is no longer in force.
+	forgettingLost
 	// The steps pinning and storing set a pin: first in the cluster, and then on the card.
 	pinning
 	storing
-	// The step forgetting removes from the card a pin on which the device relies.
-	forgetting
-	// The step clearing removes the pin from the card again before an unpin, because a store that has failed may still
-	// have reached the card.
-	clearing
+	// The step forgettingUnwanted removes from the card a pin on which the device relies.
+	forgettingUnwanted
+	// The step forgettingAgain removes the pin from the card again before an unpin, because a store that has failed may
+	// still have reached the card.
+	forgettingAgain
 	unpinning
 )
 
@@ -40,7 +40,7 @@ type pin struct {
 	forced bool
 	// reliedUntil is when the device last stopped relying on a stored pin.
 	reliedUntil raft.Time
-	// number is the number of the pin that the step clearing is about to remove.
+	// number is the number of the pin that the step forgettingAgain is about to remove.
 	number uint64
 }
 
@@ -65,30 +65,30 @@ func (m *Machine) askPin(step pinStep, request Action) {
 	m.ask(request)
 }
 
-// resumePin asks the cluster about the stored pin. If no answer comes until resumeEnd, the program starts without one.
-func (m *Machine) resumePin() {
-	end := m.resumeEnd()
+// checkStoredPin asks the cluster about the stored pin. If no answer comes until checkEnd, the program starts without one.
+func (m *Machine) checkStoredPin() {
+	end := m.checkEnd()
 	if m.now >= end {
 		m.startHolding(m.pin.stored, m.now)
 		return
 	}
-	m.askPin(resuming, Pin{Token: m.pin.stored.Token, Timeout: end - m.now})
+	m.askPin(checkingStored, Pin{Token: m.pin.stored.Token, Timeout: end - m.now})
 }
 
-func (m *Machine) resumeEnd() raft.Time {
+func (m *Machine) checkEnd() raft.Time {
 	return m.wait.began + ResumeTTLs*raft.Time(m.pin.stored.TTLMS)
 }
 
-func (m *Machine) resumed(r Reply) {
+func (m *Machine) storedPinChecked(r Reply) {
 	switch {
 	case pinLost(r):
-		m.askPin(discarding, ForgetPin{})
+		m.askPin(forgettingLost, ForgetPin{})
 	case m.stopped != nil:
 		m.giveUp(m.stopped)
 	case r.Err == nil:
 		m.startHolding(m.pin.stored, m.now)
 	default:
-		m.due = min(m.now+RetryAfter, m.resumeEnd())
+		m.due = min(m.now+RetryAfter, m.checkEnd())
 	}
 }
 
@@ -99,12 +99,12 @@ func (m *Machine) tendPin(e Renewed, asked raft.Time) {
 	case e.PinWanted && !p.reliedOn:
 		m.askPin(pinning, Pin{Token: m.holding.lock.Token})
 	case !e.PinWanted && p.reliedOn:
-		m.askPin(forgetting, ForgetPin{})
+		m.askPin(forgettingUnwanted, ForgetPin{})
 	// The unpin needs a renewal that was requested after the device stopped relying on the pin. Otherwise the lock
 	// could be revoked while the program still runs on a term that only the pin has given it.
 	case !e.PinWanted && e.Lock.Pin != 0 && asked > p.reliedUntil:
 		p.number = e.Lock.Pin
-		m.askPin(clearing, ForgetPin{})
+		m.askPin(forgettingAgain, ForgetPin{})
 	}
 }
 
@@ -112,14 +112,14 @@ func (m *Machine) pinned(r Reply) {
 	// This is the answer to the Pin that a failed renewal has asked for. See renewed.
 	if m.holding.renewal.step == askingPin {
 		m.pin.reliedOn = m.pin.reliedOn && !pinLost(r)
-		m.renewalFailed(m.holding.renewal.failure)
+		m.renewalUnconfirmed(m.holding.renewal.failure)
 		return
 	}
 	step := m.pin.step
 	m.pin.step = noPinStep
 	switch {
-	case step == resuming:
-		m.resumed(r)
+	case step == checkingStored:
+		m.storedPinChecked(r)
 	case r.Err != nil:
 		m.pinFailed(r.Err)
 	default:
@@ -132,21 +132,21 @@ func (m *Machine) pinChanged(err error) {
 	step := p.step
 	p.step = noPinStep
 	switch {
-	case err != nil && step == discarding:
+	case err != nil && step == forgettingLost:
 		m.finish(0, err)
 	case err != nil:
 		m.pinFailed(err)
-	case step == discarding:
+	case step == forgettingLost:
 		p.stored = api.Lock{}
 		m.startWaiting()
 	case step == storing:
 		p.stored = m.holding.lock
 		p.reliedOn = true
-	case step == forgetting:
+	case step == forgettingUnwanted:
 		p.stored = api.Lock{}
 		p.reliedOn = false
 		p.reliedUntil = m.now
-	case step == clearing:
+	case step == forgettingAgain:
 		p.stored = api.Lock{}
 		if !m.holding.renewal.ended {
 			m.askPin(unpinning, Unpin{Number: p.number})

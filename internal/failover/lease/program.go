@@ -93,7 +93,7 @@ func (m *Machine) exited(e Exited) {
 	}
 	// The run counts only for the time in which the program worked. A long crash loop must not pass for a steady run.
 	var ran raft.Time
-	if lasted := m.now - ended.began; ended.wasUp {
+	if lasted := m.now - ended.began; ended.hasServed {
 		ran = max(lasted, 1) - min(e.Looped, max(lasted, 1))
 	}
 	// The failure is noted here, because it must also be remembered if a move has ended the run.

@@ -32,8 +32,8 @@ type renewal struct {
 	retryAt raft.Time
 	// ended means that no further attempt follows under this token.
 	ended bool
-	// leasedUntil is the earliest time at which another device may get the lock.
-	leasedUntil raft.Time
+	// exclusiveUntil is the earliest time at which another device may get the lock.
+	exclusiveUntil raft.Time
 }
 
 func (m *Machine) attemptTime() raft.Time { return m.ttl() / lock.RenewalsPerTTL }
@@ -67,27 +67,27 @@ func (m *Machine) renewed(e Renewed) {
 	m.pin.force(e.Alone)
 	switch end := r.asked + m.attemptTime(); {
 	case e.Alone:
-		m.renewalFailed(e.Reply)
+		m.renewalUnconfirmed(e.Reply)
 	case e.Err == nil:
 		m.tendPin(e, r.asked)
 		m.confirm(r.asked, r.late, e)
 	// An agent of an earlier release refuses late renewals, so a paused program could never be thawed.
 	case r.late && e.Code == api.CodeBadRequest:
 		m.holding.freeze.allowed = false
-		m.renewalFailed(e.Reply)
+		m.renewalUnconfirmed(e.Reply)
 	case m.pin.reliedOn && pinLost(e.Reply) && m.now < end && !r.ended:
 		// The answer may only mean that the cluster has not heard of this boot yet.
 		r.step = askingPin
 		r.failure = e.Reply
 		m.ask(Pin{Token: m.holding.lock.Token, Timeout: end - m.now})
 	default:
-		m.renewalFailed(e.Reply)
+		m.renewalUnconfirmed(e.Reply)
 	}
 }
 
-// renewalFailed plans the next attempt, or lets a pin stand in for the renewal. The guard, the watchdog and the virtual
+// renewalUnconfirmed plans the next attempt, or lets a pin stand in for the renewal. The guard, the watchdog and the virtual
 // IP thus keep getting deadlines, and need not know of pins.
-func (m *Machine) renewalFailed(failure Reply) {
+func (m *Machine) renewalUnconfirmed(failure Reply) {
 	if m.pin.reliedOn {
 		m.confirm(m.now, true, Renewed{Freeze: m.holding.freeze.allowed})
 		return
@@ -96,7 +96,7 @@ func (m *Machine) renewalFailed(failure Reply) {
 	r.step = noRenewal
 	r.retryAt = m.now + max(min(m.ttl()/lock.SteadyRetriesPerTTL, RetryAfter), 1)
 	if failure.Code == api.CodeLockLost {
-		r.leasedUntil = 0
+		r.exclusiveUntil = 0
 		m.holding.tenure.Lost()
 		m.holding.freeze.allowed = false
 	}
@@ -107,7 +107,7 @@ func (m *Machine) renewalFailed(failure Reply) {
 func (m *Machine) confirm(asked raft.Time, mayBeLate bool, e Renewed) {
 	r := &m.holding.renewal
 	r.step = noRenewal
-	r.leasedUntil = asked + m.ttl()
+	r.exclusiveUntil = asked + m.ttl()
 	if m.state != HandingOver {
 		m.extendTenure(asked, mayBeLate, e.Freeze)
 		m.moveTo(e.Lock.Successor)
@@ -120,7 +120,8 @@ func (m *Machine) confirm(asked raft.Time, mayBeLate bool, e Renewed) {
 // extendTenure counts a renewal, unless its answer has come too late.
 func (m *Machine) extendTenure(asked raft.Time, mayBeLate, freeze bool) {
 	tenure := m.holding.tenure
-	// The agent may have proposed a release by now, and an unmarked renewal does not rule that out.
+	// An agent releases a lock whose renewals have stopped, and forgets that if it restarts. After the deadline, only
+	// the answer to a late renewal rules out that such a release is still under way (see app/lock).
 	if m.state.hasProcess() && m.isLate(m.now) && !mayBeLate {
 		return
 	}

@@ -27,7 +27,7 @@ const (
 	maxClaimDelay   = 60 * minute
 )
 
-// restartPolicy decides when and where the program starts again. It has all state that outlasts a token.
+// restartPolicy decides when and where the program starts again. Its state outlasts a token.
 type restartPolicy struct {
 	// dataID identifies the data with which the lock was last asked for.
 	dataID string
@@ -118,9 +118,9 @@ func (p *restartPolicy) countRestart(ran raft.Time) (raft.Time, bool) {
 	return backoff, true
 }
 
-// lost notes that this device has lost the lock after holding it for a time. If the lock was moved, the device does not
-// take it back for maxClaimDelay.
-func (p *restartPolicy) lost(held raft.Time, moved bool) {
+// noteHoldingEnded notes that this device has released or lost the lock after holding it for a time. If the lock was
+// moved, the device does not take it back for maxClaimDelay.
+func (p *restartPolicy) noteHoldingEnded(held raft.Time, moved bool) {
 	// The program has not caused the loss, so the next token begins with a short backoff.
 	if !p.goesLast {
 		p.restarts = 0

@@ -45,7 +45,7 @@ func (m *Machine) resumeWaiting(why error) {
 
 func (m *Machine) attempt() {
 	if m.pin.isStored() {
-		m.resumePin()
+		m.checkStoredPin()
 		return
 	}
 	m.wait.limit = min(MaxWait, m.cfg.Wait-min(m.waited(), m.cfg.Wait))

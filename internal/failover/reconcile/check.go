@@ -20,12 +20,12 @@ func (d *decision) tendCheck() {
 	r := &d.mem.run
 	for _, p := range d.parts {
 		// A part that has started less than checkEvery ago may have started after the check that has passed.
-		if rs := &p.note.restarts; d.Healthy && d.Now-rs.since >= checkEvery {
+		if rs := &p.note.restarts; d.ServiceHealthy && d.Now-rs.since >= checkEvery {
 			rs.checkPassed = true
 		}
 	}
 	// While a person is at work, a failing check must not move the service (rule 2).
-	if d.Healthy || d.personIsAtWork() {
+	if d.ServiceHealthy || d.personIsAtWork() {
 		r.failedChecks = 0
 		return
 	}

@@ -267,7 +267,7 @@ func (a Action) concerns(p *part) bool {
 	return slices.ContainsFunc(a.Parts, func(other Part) bool { return other.Key == p.Key })
 }
 
-// reachedOrWakeAt reports whether a time has come. If it has not, reached asks for a call of Decide at that time.
+// reachedOrWakeAt reports whether a time has come. If it has not, the plan asks for a call of Decide at that time.
 func (d *decision) reachedOrWakeAt(t time.Duration) bool {
 	if d.Now >= t {
 		return true

@@ -41,16 +41,20 @@
 //
 // These steps follow one another until one helps (restarts.go):
 //
-//  1. The part is restarted alone, after the delay of its policy, or after 1 s if it has no policy.
+//  1. The part is restarted alone, after the delay of its policy (at most a minute), or after 1 s if it has no policy.
+//     A backoff lengthens the pause while the part keeps ending.
 //  2. If it ends again within 10 s, the service is reported as failing.
 //  3. If it still ends after three restarts and 10 s, it is in a crash loop. While another part works or a person is
 //     at work, the loop is tolerated: the part counts as broken, and is retried at least once a minute.
 //  4. Otherwise, or if --check fails three times beside the broken part, the run ends and the whole service restarts.
 //  5. If that run ends in the same way, package lease leaves the service to a standby.
 //
-// A part that cannot be started at all skips the first two steps. An end counts for nothing if the part is a finished
-// job or does periodic work. It leads to no crash loop while another part waits for a person, or if a part with a
-// restart policy ends in the first 2 minutes of a service with several parts.
+// A part that cannot be started at all counts as being in a crash loop at once. An end counts for nothing if the part
+// is a finished job or does periodic work. It leads to no crash loop while another part waits for a person, and is
+// reported only as starting. The same holds in the first 2 minutes of a service with several parts, for a part that has
+// a restart policy and has not run steadily yet, unless the run is that of step 4. A part that was up and then fails
+// its own health check is restarted, and is reported as failing at once. A part that has never passed that check runs
+// on.
 //
 // # How long a stop lasts
 //

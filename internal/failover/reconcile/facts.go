@@ -10,7 +10,7 @@ import (
 type Facts struct {
 	// Now is the time since the boot, and Boot is the ID of that boot.
 	Now  time.Duration
-	Boot string // the ID of that boot
+	Boot string
 
 	Role Role
 	// Token is the fencing token of the run. It is set in all roles but Down.
@@ -30,8 +30,8 @@ type Facts struct {
 	HasCheck bool
 	// HasData means that the service has --data. Without data there are no floors, and no image is too old.
 	HasData bool
-	// Meant has the names that were given to --accept.
-	Meant []string
+	// AcceptNames has the names that were given to --accept.
+	AcceptNames []string
 
 	// Parts has the units in the order of their start, and then the containers.
 	Parts []Part
@@ -57,8 +57,8 @@ type Facts struct {
 	HasProcess bool
 	// PackagesChanging means that the package manager is at work.
 	PackagesChanging bool
-	// Healthy means that package lease reports the service as running: all parts serve, and --check passes.
-	Healthy bool
+	// ServiceHealthy means that package lease reports the service as running: all parts serve, and --check passes.
+	ServiceHealthy bool
 }
 
 // Role says what package lease allows at the moment.

@@ -24,7 +24,7 @@ func (d *decision) olderError(image, than api.UsedImage) error {
 	if image == than {
 		return nil
 	}
-	return failover.CheckImages(service.Spec{Images: []api.UsedImage{than}, Meant: d.Meant}, []api.UsedImage{image})
+	return failover.CheckImages(service.Spec{Images: []api.UsedImage{than}, Meant: d.AcceptNames}, []api.UsedImage{image})
 }
 
 // belowFloor returns a failover.OlderImageError if an image is older than the floor of its part, and nil otherwise.
@@ -134,8 +134,9 @@ func (d *decision) recordImage(p *part) {
 		return
 	}
 	d.raiseSharedFloors(p, p.Image)
-	// Two builds of one tag may have no order, so the floor cannot protect the parts that ran with the job's previous
-	// image. Those parts get the job's new image as the only one with which they may start.
+	// The job may have migrated the data for a new build of the same tag. Such builds often have no known order, so the
+	// floor does not rule the old build out. Each part that shared the job's old build therefore gets the new build as
+	// its Note.Image, and no longer starts by itself with the old one.
 	for _, other := range d.sharers(p) {
 		together := before.ID != "" && other.note.Image.ID == before.ID
 		if shared := p.Image.forPart(other); together && d.olderError(shared.Used, other.note.Image.Used) == nil {
@@ -201,8 +202,8 @@ var ErrPinned = errors.New("the service is pinned")
 // awaitsRecord reports whether the start of a part must wait until the cluster has the record. Otherwise a standby with
 // the older image could take over data that the new image has migrated.
 //
-// After a failed Publish the service should still run, so the wait is then limited to the first start of an image that
-// makes the cluster's floor too old.
+// A failed Publish should not keep the service down. The part then waits only if it has not started in this run, and
+// its image has a higher version than the cluster's floor.
 func (d *decision) awaitsRecord(p *part) bool {
 	switch failure := d.mem.run.publishErr; {
 	case !d.recordUnsent():

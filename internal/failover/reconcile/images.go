@@ -143,7 +143,8 @@ func (d *decision) makeContainers() {
 	switch {
 	case unfit != nil:
 		d.end(Ending{Err: unfit})
-	// A migration that begins again would otherwise apply a person's edit to the parts that the person has left out.
+	// The second case is an unfinished migration after an edit that a person has applied to only some parts. The
+	// Upgrade below would make all containers from the edited files, and so change the other parts too.
 	case kept != nil, returnsUnchanged && d.PartlyApplied:
 		d.makeMissing()
 	case d.mem.Unfinished || d.anyPart(d.tagMayMigrate):

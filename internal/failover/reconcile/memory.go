@@ -10,7 +10,7 @@ import (
 )
 
 // Memory is all that a supervisor remembers about its parts. The zero value is the memory of a new standby. Only Decide
-// changes it, except for Making. The exported fields are stored, and the other fields end with the process.
+// changes it, except for MadeFrom. The fields with a JSON key are stored, and the other fields end with the process.
 type Memory struct {
 	// Boot is the Facts.Boot of the last call.
 	Boot string `json:"boot,omitempty"`
@@ -37,8 +37,8 @@ type Memory struct {
 	// Record describes the data on this device. On the last holder it may be ahead of the cluster's, until a Publish.
 	Record
 	// Notes has the note of each part, by the part's key.
-	Notes  map[string]Note `json:"notes,omitempty"`
-	Making Making          `json:"making,omitzero"`
+	Notes    map[string]Note `json:"notes,omitempty"`
+	MadeFrom MadeFrom        `json:"making,omitzero"`
 	ThisBoot
 }
 

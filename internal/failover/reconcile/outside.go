@@ -64,7 +64,7 @@ func (d *decision) justBooted() bool {
 // forgetRun clears what belongs to the last run. Early containers keep their state, because it belongs to the next run.
 func (d *decision) forgetRun() {
 	if d.mem.run.began != 0 {
-		d.mem.Retried = d.mem.run.failed
+		d.mem.Retried = d.mem.run.retriesNext
 	}
 	d.mem.run = runState{}
 	for _, p := range d.parts {

@@ -38,12 +38,12 @@ type Plan struct {
 	// Resting means that a person has stopped a part, and that no container runs or will start. A run then needs no
 	// data.
 	Resting bool
-	// Changing means that a part is starting or stopping, or that a unit may start at any moment. A freeze would then
+	// PartsChanging means that a part is starting or stopping, or that a unit may start at any moment. A freeze would then
 	// block systemd.
-	Changing bool
+	PartsChanging bool
 
-	// Unhealthy has the keys of the parts that keep running although they have never passed their own health check.
-	Unhealthy []string
+	// NeverHealthy has the keys of the parts that keep running although they have never passed their own health check.
+	NeverHealthy []string
 	// JustFailed has the parts whose crash or failed migration this call has found.
 	JustFailed []Part
 	Log        []string
@@ -98,7 +98,8 @@ func (v Verb) MakesContainers() bool { return v >= Confine }
 // Ending is the reason for which a run ends.
 type Ending struct {
 	Err error
-	// Final means that a person has stopped a unit, so that this device must not take the service again by itself.
+	// Final means that a person has stopped a unit, or the package manager has kept one stopped for too long, so that
+	// this device must not take the service again by itself.
 	Final bool
 	// Restarts counts the restarts of a part that have not helped, and Looped is the time that they took. Package lease
 	// counts them like restarts of the whole service.
@@ -113,7 +114,8 @@ type Status struct {
 	AwaitsPerson bool
 	// Partial means that a part is broken, and that the service stays here for the sake of the other parts.
 	Partial bool
-	// Patient means that a person has started a part, so the first health check may take any time.
+	// Patient means that a person has started a part, or an Upgrade has made it, so the first health check may take any
+	// time.
 	Patient bool
 }
 

@@ -39,8 +39,8 @@ type runState struct {
 	paused time.Duration
 	// publishErr is the error of the last Publish, or nil.
 	publishErr error
-	// failed means that this run ends by a failure, so that the next run counts as Retried.
-	failed bool
+	// retriesNext means that this run ends by a failure, so that the next run counts as Retried.
+	retriesNext bool
 
 	nextCheck time.Duration
 	// failedChecks counts the failures of --check in a row.
@@ -80,7 +80,8 @@ type restartState struct {
 	tolerated bool
 	// lastRun is how long the part was up before its last end.
 	lastRun time.Duration
-	// endStanding is the standing that the last end has given the part. It is Serving once the part has recovered.
+	// endStanding is the standing that the last end has given the part. It is Serving after a single end, and once the
+	// part has recovered.
 	endStanding Standing
 	// cause describes the last end.
 	cause string
@@ -131,9 +132,9 @@ func (d *decision) hangs(p *part) bool {
 	case rs.restartAt != 0:
 		return true
 	case rs.upSince != 0:
-	// The part has not been up since its start. An unhealthy part is then left to neverHealthy, and a stranded part
-	// gets its grace.
+	// The part was up and has got worse, so only a recent pause can excuse it.
 	case p.State == Unhealthy, d.inGrace(p):
+		// The part has never been up. An unhealthy part is left to neverHealthy, and a stranded one gets its grace.
 		return false
 	}
 	// Health checks fail during a pause, so the part gets a new grace after one.
@@ -152,7 +153,7 @@ func (d *decision) neverHealthy(p *part) bool {
 func (d *decision) tendNeverHealthy(p *part) {
 	p.note.Unsteady = false
 	p.note.restarts.endStanding = Serving
-	d.plan.Unhealthy = append(d.plan.Unhealthy, p.Key)
+	d.plan.NeverHealthy = append(d.plan.NeverHealthy, p.Key)
 }
 
 func (d *decision) tendUp(p *part) {
@@ -219,11 +220,12 @@ func (d *decision) tendRefusal(p *part) {
 	if rs.restartAt == 0 {
 		rs.endStanding = Failing
 		if rs.tolerated = d.toleratesFailure(); !rs.tolerated {
-			d.mem.run.failed = true
+			d.mem.run.retriesNext = true
 			d.report(p, Crashed, Failing, rs.refusal.err.Error())
 			d.end(Ending{Err: rs.refusal.err})
 			return
 		}
+		// The next try must be a Start again, which unlike a Restart waits for the part's needs.
 		rs.started = false
 		rs.cause = rs.refusal.err.Error()
 		rs.backoff = min(max(2*rs.backoff, plainDelay), maxDelay)
@@ -258,8 +260,8 @@ func (d *decision) noteCrash(p *part) {
 	rs.cause = p.Sentence()
 	if rs.refusal.err != nil {
 		rs.cause = rs.refusal.err.Error()
-		// systemd has stopped the unit along with another one, so the end does not count against it.
 	} else if p.State == Interrupted {
+		// systemd has stopped the unit along with another one, so the end does not count against it.
 		rs.restartAt = d.Now + plainDelay
 		return
 	}
@@ -282,7 +284,7 @@ func (d *decision) noteCrash(p *part) {
 // the service to a standby.
 func (d *decision) escalate(cause error, looped time.Duration) {
 	// After a second escalation the count begins again, so that a later run on this device gets its grace.
-	d.mem.run.failed = !d.mem.Retried
+	d.mem.run.retriesNext = !d.mem.Retried
 	d.end(Ending{Err: cause, Restarts: maxPartRestarts, Looped: looped})
 }
 

@@ -281,8 +281,8 @@ func unhealthyAfter(healthy time.Duration) program {
 func TestContainerThatWasNeverHealthyIsNamed(t *testing.T) {
 	t.Parallel()
 	for lasts, want := range map[time.Duration][]string{time.Minute: nil, 3 * time.Minute: {"app"}} {
-		if _, _, plan := (story{app: remains(Unhealthy), lasts: lasts}).play(); !slices.Equal(plan.Unhealthy, want) {
-			t.Errorf("after %v, the unhealthy parts are %q", lasts, plan.Unhealthy)
+		if _, _, plan := (story{app: remains(Unhealthy), lasts: lasts}).play(); !slices.Equal(plan.NeverHealthy, want) {
+			t.Errorf("after %v, the unhealthy parts are %q", lasts, plan.NeverHealthy)
 		}
 	}
 }
@@ -324,8 +324,8 @@ func TestStopInACrashLoopIsNamed(t *testing.T) {
 func TestNoPauseWhileAPartStarts(t *testing.T) {
 	t.Parallel()
 	for state, want := range map[State]bool{Up: false, Changing: true, Stopped: false} {
-		if _, _, plan := (story{app: remains(state), lasts: time.Second}).play(); plan.Changing != want {
-			t.Errorf("in the state %d, Changing is %t", state, plan.Changing)
+		if _, _, plan := (story{app: remains(state), lasts: time.Second}).play(); plan.PartsChanging != want {
+			t.Errorf("in the state %d, Changing is %t", state, plan.PartsChanging)
 		}
 	}
 }

@@ -58,7 +58,7 @@ func (d *decision) report(p *part, why Reason, standing Standing, detail string)
 }
 
 func (d *decision) tellHold(p *part) {
-	d.plan.Changing = d.plan.Changing || p.Unit
+	d.plan.PartsChanging = d.plan.PartsChanging || p.Unit
 	switch hold := p.note.Hold; {
 	case hold == WasEdited:
 		d.report(p, hold, Failing, "its files were changed while it was down, perhaps by a restore; it "+waitsFor(p))
@@ -90,7 +90,7 @@ func (d *decision) tellTrouble(p *part) {
 
 // underway reports a part that is starting or ending.
 func (d *decision) underway(p *part) {
-	d.plan.Changing = d.plan.Changing || !p.State.hung()
+	d.plan.PartsChanging = d.plan.PartsChanging || !p.State.hung()
 	switch rs := p.note.restarts; {
 	case rs.endStanding == Failing:
 		d.tellTrouble(p)

@@ -66,7 +66,7 @@ func (p *project) adopt(ctx context.Context) {
 	if failover.Changes.Held() {
 		return // the command may write the same files
 	}
-	next, resolved, err := p.Load().Reread(ctx, made, p.reconciler.latest.Load().Memory.Making)
+	next, resolved, err := p.Load().Reread(ctx, made, p.reconciler.latest.Load().Memory.MadeFrom)
 	switch {
 	case ctx.Err() != nil:
 		return

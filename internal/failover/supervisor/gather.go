@@ -56,7 +56,7 @@ func (d *device) gather(ctx context.Context, f *reconcile.Facts, m *reconcile.Me
 	if begins && d.onChosenData != nil {
 		f.DataChosen = d.onChosenData()
 	}
-	f.Healthy = d.reporter.State() == api.ServiceRunning
+	f.ServiceHealthy = d.reporter.State() == api.ServiceRunning
 	f.RollbackReplicated = d.data == nil || d.data.Settled(time.Now().Add(m.RolledBack-uptime()))
 	for _, u := range d.units {
 		f.Commands = append(f.Commands, u.Commands(ctx)...)
@@ -90,7 +90,7 @@ func (s *supervisor) look(ctx context.Context, f *reconcile.Facts, m reconcile.M
 	f.OnStopWait = spec.OnStop == api.OnStopWait
 	f.HasData = len(service.Folders(known.accepted)) > 0
 	f.HasCheck = known.accepted.Check != ""
-	f.Meant = spec.Meant
+	f.AcceptNames = spec.Meant
 	if known.order != nil && known.order.Spec != nil {
 		f.Cluster = &reconcile.Cluster{StartRequests: spec.Restarts, Halted: spec.Stopped, Record: reconcile.Record{Floors: spec.Images, Unfinished: spec.Unfinished}}
 		f.Cluster.Returns = failover.Returns(*spec, known.order.Device)

@@ -24,7 +24,7 @@ func (d *device) findHandMade(ctx context.Context, m *reconcile.Memory) {
 	}
 	if made, err := d.project.Load().HandMade(ctx); err == nil {
 		d.made = made
-		m.Making = d.project.Load().Making(m.Making, made)
+		m.MadeFrom = d.project.Load().MadeFrom(m.MadeFrom, made)
 	}
 }
 
@@ -144,7 +144,7 @@ type strayed struct {
 
 // unconfined returns the reason why a person's containers are still there between two runs.
 func (r *round) unconfined() error {
-	if r.facts.Role == reconcile.Down && len(r.Memory.Making.Containers) > 0 {
+	if r.facts.Role == reconcile.Down && len(r.Memory.MadeFrom.Containers) > 0 {
 		return r.failures[reconcile.Confine]
 	}
 	return nil

@@ -248,7 +248,7 @@ func (i *inspector) warnings(ctx context.Context) (all []api.ServiceWarning) {
 	if i.runsDocker() {
 		all = append(all, api.ServiceWarning{Cause: api.CauseEscapes, Text: systemd.ErrEscapes.Error()})
 	}
-	for _, key := range i.reconciler.latest.Load().Unhealthy {
+	for _, key := range i.reconciler.latest.Load().NeverHealthy {
 		all = append(all, api.ServiceWarning{
 			Cause: api.CauseNeverHealthy, Subject: key, Next: "sudo edgeraft service logs " + i.name,
 			Text: "the container " + key + " has failed its own health check ever since its start, and runs on",

@@ -151,7 +151,7 @@ func (rc *reconciler) begin(ctx context.Context, world surroundings, a reconcile
 func (r *round) timer() <-chan time.Time {
 	pause := lookEvery
 	switch {
-	case r.Changing && !r.AwaitsPerson:
+	case r.PartsChanging && !r.AwaitsPerson:
 		pause = lookSoon
 	case r.Status.Standing != reconcile.Serving, r.Memory.RolledBack != 0, r.facts.Role == reconcile.Paused:
 		pause = lookLater

@@ -107,7 +107,7 @@ func (r *run) follow(decided round) {
 	if decided.End != nil {
 		r.finish(*decided.End)
 	}
-	if decided.facts.Role == reconcile.Holding && !decided.Changing {
+	if decided.facts.Role == reconcile.Holding && !decided.PartsChanging {
 		r.pausable.Store(r)
 	} else {
 		r.pausable.Store(nil)

@@ -34,13 +34,13 @@ func (s *supervisor) gather() reconcile.Facts {
 	if s.role != reconcile.Down && s.outranked() {
 		f.Role = reconcile.Leaving
 	}
-	f.Healthy = s.reported == api.ServiceRunning && (!w.Check || s.passes())
+	f.ServiceHealthy = s.reported == api.ServiceRunning && (!w.Check || s.passes())
 	f.PackagesChanging = s.upgrading
 	if f.DataChosen = s.chosen && s.preparing; f.DataChosen {
 		s.chosen = false
 		w.judge.imported()
 	}
-	f.Meant = w.cluster.meant
+	f.AcceptNames = w.cluster.meant
 	f.PartlyApplied = slices.ContainsFunc(s.slots, func(p *slot) bool { return p.exists() && p.settings != s.acceptedSettings })
 	f.Barred = s.barred
 	f.RollbackReplicated = !w.cluster.cut && f.Now >= s.plan.Memory.RolledBack+copyTime

@@ -157,7 +157,7 @@ func (r *Replica) decide(set api.DataSet, own takeover.Copy, peers map[string]ta
 		r.turns.Give(yield)
 	}
 	if err == nil {
-		err = takeover.ColdStart{Age: time.Since(v.joined), KnowsHolder: v.knowsHolder(), Members: members}.Await(set, peers)
+		err = takeover.ColdStart{Age: time.Since(v.joined), KnowsHolder: v.knowsHolder(), Members: members}.Check(set, peers)
 	}
 	if errors.Is(err, takeover.ErrYield) {
 		r.update(func(v *view) { v.yielding = yielding{err, set.Revision, time.Now().Add(takeover.TurnLength)} })

@@ -53,7 +53,7 @@ func (t *tenure) likelySuccessor() (successor string) {
 	now := time.Now()
 	var least time.Duration
 	for _, device := range t.set.Current {
-		lag, confirmed := t.tracker.Behind(device, now)
+		lag, confirmed := t.tracker.Lag(device, now)
 		switch {
 		case !confirmed: // such as this device
 		case device == t.approach.device && now.Sub(t.approach.asked) <= askedAgain:
@@ -82,7 +82,7 @@ func (t *tenure) successorStateOf(device string) successorState {
 		t.hurry.Wake()
 	}
 	t.approach.asked = now
-	lag, _ := t.tracker.Behind(device, now) // without a version it is endless
+	lag, _ := t.tracker.Lag(device, now) // without a version it is endless
 	return successorState{
 		waited: now.Sub(t.approach.began), lag: lag, settled: f.settled,
 		reachable: !f.ended && now.Sub(f.heard) < silentFor,

@@ -120,7 +120,7 @@ func (r *Replica) describe(ctx context.Context, _ string, q describeRequest) (De
 	}
 	d = Description{Format: describeFormat, Folders: d.Folders, Broken: v.broken.Error(), Verifies: true}
 	_ = r.withSavedStates(ctx, func(_ context.Context, s store.Saved) error { // Broken has the error
-		d.Points = s.States().Points()
+		d.Points = s.States().List()
 		d.Tag = s.Notes().Tag
 		return nil
 	})

@@ -167,7 +167,7 @@ func (r *Replica) publish() {
 		own.Safe = safe
 	}
 	filled := own.Whole || r.store.Filled()
-	points := r.store.States().Points()
+	points := r.store.States().List()
 	obstacle := r.store.Obstacle()
 	full := r.store.Space() == store.Full
 	migration := r.store.States().MigrationNeeds()

@@ -139,7 +139,7 @@ func (r *Replica) readPage(ctx context.Context, _ string, request pageRequest) (
 			if err != nil {
 				return err
 			}
-			r.reading = &reading{SnapshotReader: reader, paths: reader.Index.SortedPaths()}
+			r.reading = &reading{SnapshotReader: reader, paths: reader.CompleteFiles.SortedPaths()}
 		}
 		r.reading.used = time.Now()
 		p, err = r.reading.page(request)
@@ -165,7 +165,7 @@ func (r *reading) page(request pageRequest) (page, error) {
 	var batch tree.Batch
 	var block tree.Block
 	done := func(next *pageRequest) (page, error) {
-		return page{Batch: tree.Compress(nil, batch.Bytes), Next: next, Outline: r.Index.Sums().Outline}, nil
+		return page{Batch: tree.Compress(nil, batch.Bytes), Next: next, Outline: r.CompleteFiles.Sums().Outline}, nil
 	}
 	first, _ := slices.BinarySearch(r.paths, string(request.Path))
 	n := max(request.Block, 0)
@@ -173,7 +173,7 @@ func (r *reading) page(request pageRequest) (page, error) {
 		if len(batch.Bytes) >= pageBytes {
 			return done(&pageRequest{Point: request.Point, Path: []byte(p)})
 		}
-		e := r.Index.Get(p)
+		e := r.CompleteFiles.Get(p)
 		batch.Add(tree.Op{Verb: tree.Put, Path: p, Meta: e.Meta})
 		for ; n < tree.Blocks(e.Size); n++ {
 			if len(batch.Bytes) >= pageBytes {

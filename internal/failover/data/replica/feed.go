@@ -187,7 +187,7 @@ func (t *tenure) send(ctx context.Context, device string, f *feed) {
 		}
 		t.locked(func() {
 			if confirmed && ctx.Err() == nil {
-				t.tracker.Confirmed(device, t.offer.Name(v), v.At, time.Now())
+				t.tracker.NoteConfirmed(device, t.offer.Name(v), v.At, time.Now())
 				t.confirmed[device] = v.Number
 				f.settled = !f.settle && !sender.Settle && !sender.Packing
 				t.wake()

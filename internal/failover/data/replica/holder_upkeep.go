@@ -84,7 +84,7 @@ func (m *holderMaintenance) noteDamage(s *store.Store) error {
 		return nil
 	}
 	t.locked(func() {
-		if slices.ContainsFunc(t.set.Current, func(device string) bool { return t.tracker.Confirms(device, t.offer.Run) }) {
+		if slices.ContainsFunc(t.set.Current, func(device string) bool { return t.tracker.HasConfirmedRun(device, t.offer.Run) }) {
 			t.leaving = errDamagedHere
 		}
 	})
@@ -200,7 +200,7 @@ func (t *tenure) isCalm() bool {
 		return false
 	}
 	for id := range t.feeds {
-		if !id.guest && !t.tracker.Has(id.device, t.offer.Name(t.newest)) {
+		if !id.guest && !t.tracker.HasVersion(id.device, t.offer.Name(t.newest)) {
 			return false
 		}
 	}

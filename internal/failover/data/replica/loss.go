@@ -32,7 +32,7 @@ func (v view) lostState() uint64 {
 
 // swappedState returns the number of the saved state with a folder that replaced the program's own, or 0.
 func (v view) swappedState() uint64 {
-	if v.notes.Swap.Folder == "" || !v.notes.Swap.Vacant.IsZero() {
+	if v.notes.Swap.Folder == "" || !v.notes.Swap.FoundEmptyAt.IsZero() {
 		return 0
 	}
 	return v.keptAfter(v.notes.Swap.After, packstore.Edited)
@@ -49,7 +49,7 @@ func (v view) missedState() uint64 {
 // replacedEdit returns the newest saved state with an edit that no person has restored.
 func (v view) replacedEdit() (store.Point, bool) {
 	for _, p := range slices.Backward(v.points) {
-		if p.Edit != "" && !slices.Contains(v.notes.Recalled, p.Number) {
+		if p.Edit != "" && !slices.Contains(v.notes.Restored, p.Number) {
 			return p, true
 		}
 	}
@@ -70,7 +70,7 @@ func (v view) keptAfter(number uint64, reason packstore.Reason) uint64 {
 func (v view) losses(name string, supervised bool) (all []api.ServiceWarning) {
 	// The folders come last, because a report cuts a long text.
 	affected := "Affected: " + format.Printable(v.notes.Swap.Folder)
-	if time.Since(v.notes.Swap.Vacant) < vacantFor && v.copy.Whole {
+	if time.Since(v.notes.Swap.FoundEmptyAt) < vacantFor && v.copy.Whole {
 		stop := "end `edgeraft lock` on the standbys and then on the holder"
 		if supervised {
 			stop = format.Command("type `sudo edgeraft service stop %s`", name)

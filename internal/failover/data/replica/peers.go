@@ -85,7 +85,7 @@ func (r *Replica) askPeer(ctx context.Context, device string, token uint64, time
 	for began := time.Now(); answered && d.Looking && time.Since(began) < lookLimit; {
 		d, answered = r.askOnce(ctx, device, token, peerTimeout)
 	}
-	return takeover.Peer{Copy: d.Copy, Fitness: d.Fitness, Starting: d.Opening, Waiting: d.Waiting, DiskFull: d.Full, KnowsHolder: d.Witness}, answered
+	return takeover.Peer{Copy: d.Copy, Fitness: d.Fitness, Starting: d.Opening, Yielding: d.Waiting, DiskFull: d.Full, KnowsHolder: d.Witness}, answered
 }
 
 // askOnce also asks the agent of the device, which knows why its wrapper is silent. One that has ended is Unfit,

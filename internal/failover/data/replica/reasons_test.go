@@ -37,7 +37,7 @@ func TestReportHasItsCauses(t *testing.T) {
 
 func TestPlainLockIsAdvisedNoServiceCommand(t *testing.T) {
 	var v view
-	v.notes.Swap.Vacant = time.Now()
+	v.notes.Swap.FoundEmptyAt = time.Now()
 	v.copy.Whole = true
 	for _, supervised := range []bool{false, true} {
 		if w := v.losses("wiki", supervised)[0]; strings.Contains(w.Text, "edgeraft service") != supervised {

@@ -226,7 +226,7 @@ func (t *tenure) progress() (all map[string]api.DataProgress, trouble error) {
 	now := time.Now()
 	all = map[string]api.DataProgress{}
 	for id, f := range t.feeds {
-		switch lag, confirmed := t.tracker.Behind(id.device, now); {
+		switch lag, confirmed := t.tracker.Lag(id.device, now); {
 		case id.guest:
 		case confirmed && (t.tracker.MayBeCurrent(id.device) || lag <= t.MaxLoss()/2):
 			all[id.device] = f.gauge.following(lag, now)

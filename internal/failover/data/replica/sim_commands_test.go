@@ -197,7 +197,7 @@ func (w *world) drop(y *way) {
 	}, nil)
 	w.note("DATA drop %v: %v", y, err)
 	y.dropped = err == nil
-	if err != nil && !strings.Contains(err.Error(), saved.ErrNoPoint.Error()) {
+	if err != nil && !strings.Contains(err.Error(), saved.ErrNoState.Error()) {
 		w.fail("%v cannot be dropped: %v", y, err)
 	}
 	for _, other := range w.look() {

@@ -128,7 +128,7 @@ func (w *world) examine(y *way) (lacking []string, exported bool) {
 	}
 	if err != nil {
 		w.note("%v cannot be exported: %v", y, err)
-		y.missed = strings.Contains(err.Error(), saved.ErrNoPoint.Error())
+		y.missed = strings.Contains(err.Error(), saved.ErrNoState.Error())
 		if !y.missed && !w.mayLoseBlocks(y) {
 			w.fail("rule 2: %v is listed, but cannot be exported: %v", y, err)
 		}

@@ -209,7 +209,7 @@ func (t *tenure) settled(instant time.Time) bool {
 	}
 	now := time.Now()
 	return t.set.Pinned || !slices.ContainsFunc(t.set.Current, func(device string) bool {
-		lag, _ := t.tracker.Behind(device, now) // without a version it is endless
+		lag, _ := t.tracker.Lag(device, now) // without a version it is endless
 		return device != t.set.Device && lag >= now.Sub(instant)
 	})
 }

@@ -67,7 +67,7 @@ func (r *Replica) take(ctx context.Context, token uint64, pinned bool, admit fun
 			set, refusal = r.claim(ctx, s, token, found)
 		}
 		switch {
-		case errors.Is(refusal, takeover.ErrOldImage):
+		case errors.Is(refusal, takeover.ErrOldCard):
 			return s.MarkUnusable()
 		case errors.Is(refusal, errDamagedCopy):
 			return s.MarkCorrupt(found.Damaged)

@@ -208,7 +208,7 @@ func (t *tenure) noteCapture(v capture.Version, err error) {
 		} else {
 			t.seen = v.At
 		}
-		if !t.repeats && slices.ContainsFunc(t.set.Current, func(device string) bool { return t.tracker.Has(device, t.offer.Name(v)) }) {
+		if !t.repeats && slices.ContainsFunc(t.set.Current, func(device string) bool { return t.tracker.HasVersion(device, t.offer.Name(v)) }) {
 			t.copied = origin.Copied{Version: t.offer.Name(v), Until: v.At}
 		}
 		if v.Number > max(t.newest.Number, 1) {
@@ -351,7 +351,7 @@ func (t *tenure) awaits(current []string, last takeover.Version, waited time.Dur
 		if f := t.feeds[feedID{device: device}]; f != nil {
 			heard = f.heard
 		}
-		return device != t.set.Device && !t.tracker.Has(device, last) && time.Since(heard) < silentFor
+		return device != t.set.Device && !t.tracker.HasVersion(device, last) && time.Since(heard) < silentFor
 	}
 	joins := slices.ContainsFunc(slices.Collect(maps.Keys(t.feeds)), func(id feedID) bool { return !id.guest && expected(id.device) })
 	return (joins && waited < joinFor) || (slices.ContainsFunc(current, expected) && waited < t.MaxLoss()+silentFor)

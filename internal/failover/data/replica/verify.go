@@ -147,7 +147,7 @@ type verifyRun struct {
 func (run *verifyRun) readAll(ctx context.Context, wanted func(store.Point) bool) error {
 	var points []store.Point
 	err := run.inSteps(ctx, func(_ context.Context, states *saved.States) (bool, error) {
-		points = slices.DeleteFunc(states.Points(), func(p store.Point) bool { return !wanted(p) })
+		points = slices.DeleteFunc(states.List(), func(p store.Point) bool { return !wanted(p) })
 		run.result.States = len(points)
 		for _, p := range points {
 			run.result.Expected = max(run.result.Expected, states.Usage().Bytes+p.Borrowed)
@@ -158,7 +158,7 @@ func (run *verifyRun) readAll(ctx context.Context, wanted func(store.Point) bool
 		return err
 	}
 	for _, p := range slices.Backward(points) {
-		if err := run.readState(ctx, p.Number); err != nil && !errors.Is(err, saved.ErrNoPoint) { // it may expire meanwhile
+		if err := run.readState(ctx, p.Number); err != nil && !errors.Is(err, saved.ErrNoState) { // it may expire meanwhile
 			return fmt.Errorf("read the state of %s: %w", p.Time.Local().Format(time.DateTime), err)
 		}
 		run.result.Checked++

@@ -56,7 +56,7 @@ func (st *States) CheckLoans(ctx context.Context, c *Check, number uint64) (done
 	if c.read == nil {
 		c.read = map[segment]bool{}
 	}
-	for p, e := range reader.Index.All() {
+	for p, e := range reader.CompleteFiles.All() {
 		for i := int64(0); i*tree.SegmentBlocks < tree.Blocks(e.Size); i++ {
 			if ctx.Err() != nil || time.Now().After(end) {
 				return false, ctx.Err()

@@ -21,10 +21,10 @@
 //
 // # Rules
 //
-//  1. A kept state never borrows, and never ends by itself. If it finds no room, or 200 exist, saving it fails, and
-//     the Host must not overwrite the data.
-//  2. A state is not saved again if the newest state of its kind has the same files. A point stands in like that for
-//     an hour.
+//  1. A kept state is saved without borrowing, and never ends by itself. If it finds no room, or 200 exist, saving it
+//     fails, and the Host must not overwrite the data.
+//  2. A state is not saved again if the newest state of its kind has the same files, and lacks none. A point stands in
+//     like that for an hour. A state with a special reason also needs the same reason and time.
 //  3. States age by the time for which this device has had them open, so a wrong clock expires nothing.
 //  4. The points take at most half of the room that would be free without them. Package retention names the points
 //     that may exceed that share.
@@ -35,8 +35,10 @@
 // When the copy or a program needs room, Free gives up these things in turn, and stops when it has freed enough:
 //
 //  1. the ordinary points, oldest first;
-//  2. the files of the trash, oldest first, and then the points, that are not needed to undo an unreplaced removal;
-//  3. the same for each unreplaced removal, from the newest one to the second oldest;
+//  2. all that is not needed to undo an unreplaced removal: first the files of the trash, oldest first, and then the
+//     points;
+//  3. the files and the point of the newest unreplaced removal, then those of the one before, and so on, but not those
+//     of the oldest;
 //  4. the rest of the trash;
 //  5. the remaining points, as far as the level of the need allows.
 //
@@ -62,7 +64,7 @@
 //
 // The packs and the files of the states are read after each start and once a week. A state that lacks blocks stays
 // listed, and its other files can be exported. It takes the blocks from other devices if they fit into half of the free
-// room. The trash is read only on request.
+// room. Only `data verify` checks all of the trash in advance.
 //
 // # Callers
 //

@@ -17,8 +17,8 @@ type Need struct {
 	Dir   string
 	Bytes int64
 	Level retention.Level
-	// Pinned has blocks that must stay in the packs, or is nil.
-	Pinned *tree.Index
+	// KeepBlocksOf has blocks that must stay in the packs, or is nil.
+	KeepBlocksOf *tree.Index
 }
 
 // Each call of Free reads the lists of all states, which is slow. So it frees at least one part in leastOfPoints of the
@@ -81,7 +81,7 @@ func (f freeing) endPoints(ctx context.Context, short retention.Shortage) error 
 		return nil
 	}
 	goal := f.Usage().Bytes - max(f.missing(), f.PointBytes()/leastOfPoints)
-	return f.shrink(ctx, packstore.Cleaning{Lender: packstore.Lender{Index: f.Pinned}, Goal: goal, Urgent: true}, short)
+	return f.shrink(ctx, packstore.Cleaning{Lender: packstore.Lender{Index: f.KeepBlocksOf}, Goal: goal, Unlimited: true}, short)
 }
 
 func (f freeing) trim(spared func(trash.File) bool) error {
@@ -117,8 +117,8 @@ func (f freeing) giveUpRemovals(ctx context.Context) error {
 // freeRetryPause is the pause after a FreeForProgram that could not free enough.
 const freeRetryPause = 10 * time.Minute
 
-// FreeForProgram is Free for a program that writes to the disk itself. It gives up nothing if that would free only a
-// small part of what is needed.
+// FreeForProgram is Free for a program that writes to the disk itself. It gives up nothing if all points and the trash
+// together are less than one part in leastOfPoints of what is needed.
 func (st *States) FreeForProgram(ctx context.Context, dir string, bytes int64) error {
 	inVain := time.Now().Before(st.upkeep.nextFree) && st.trash.Taken(dir).Files == 0
 	if inVain || st.Freeable(dir) < bytes/leastOfPoints {

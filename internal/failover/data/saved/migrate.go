@@ -26,7 +26,7 @@ func (st *States) SecureOlder(ctx context.Context) error {
 	if !st.Migrating() {
 		return nil
 	}
-	if err := st.packOlder(ctx); !errors.Is(err, ErrNoPoint) && !IsFull(err) {
+	if err := st.packOlder(ctx); !errors.Is(err, ErrNoState) && !IsFull(err) {
 		return err
 	}
 	return nil
@@ -47,7 +47,7 @@ func (st *States) packOlder(ctx context.Context) error {
 		return err
 	}
 	defer reader.Close()
-	return reader.PackBorrowed(ctx, reader.List.NewestFiles(min(upgradeBytes, st.limits().Copy, st.host.Room())))
+	return reader.PackBorrowed(ctx, reader.AllFiles.NewestFiles(min(upgradeBytes, st.limits().Copy, st.host.Room())))
 }
 
 // lendOlder lets a lender offer the blocks of the older points too. It does not while they are being converted, because
@@ -97,7 +97,7 @@ func (st *States) migrate(ctx context.Context) error {
 		err := st.convert(ctx, state)
 		if IsFull(err) {
 			st.upkeep.converting = false
-		} else if err != nil && !errors.Is(err, ErrNoPoint) {
+		} else if err != nil && !errors.Is(err, ErrNoState) {
 			return err
 		}
 	}

@@ -131,7 +131,7 @@ type Rescue struct {
 // BeginRescue returns a Rescue that may take room bytes. The caller must call Finish before it overwrites anything.
 func (st *States) BeginRescue(room int64) Rescue {
 	r := Rescue{packs: st.packs, ceiling: st.Usage().Bytes + room}
-	for lineage := range st.BorrowedKeys() {
+	for lineage := range st.BorrowingLineages() {
 		r.keys = append(r.keys, tree.KeyOf(lineage))
 	}
 	return r

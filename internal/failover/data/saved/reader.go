@@ -37,7 +37,7 @@ func (st *States) OpenSnapshot(ctx context.Context, number uint64) (*SnapshotRea
 		st.reviewSoon()
 	}
 	if len(snapshot.LostPieces) > 0 {
-		st.addMissingDirs(snapshot.Index)
+		st.addMissingDirs(snapshot.CompleteFiles)
 	}
 	return &SnapshotReader{Snapshot: snapshot, states: st}, nil
 }
@@ -102,24 +102,24 @@ func (r *SnapshotReader) Restorable() error {
 	if dirs, fits := r.Dirs(); !fits {
 		return fmt.Errorf("the state has other folders than the service has now: %s; `data export` saves its files", strings.Join(dirs, ", "))
 	}
-	for name := range r.Index.Paths() {
-		if !r.states.config.Folders.Covers(name) || (!tree.IsRoot(name) && !r.Index.Get(path.Dir(name)).Is(tree.Dir)) {
+	for name := range r.CompleteFiles.Paths() {
+		if !r.states.config.Folders.Covers(name) || (!tree.IsRoot(name) && !r.CompleteFiles.Get(path.Dir(name)).Is(tree.Dir)) {
 			return fmt.Errorf("%.80q has no place in the present folders", name)
 		}
 	}
-	return tree.CheckSize(r.Index.Len(), r.Index.Size())
+	return tree.CheckSize(r.CompleteFiles.Len(), r.CompleteFiles.Size())
 }
 
-// Keyed returns the Index with hashes under the key of an ID. For another lineage, it has to read all blocks.
+// Keyed returns CompleteFiles with hashes under the key of an ID. For another lineage, it has to read all blocks.
 func (r *SnapshotReader) Keyed(ctx context.Context, id string) (*tree.Index, error) {
 	if r.Lineage == tree.Lineage(id) {
-		return r.Index, nil
+		return r.CompleteFiles, nil
 	}
 	index := new(tree.Index)
 	key := tree.KeyOf(id)
 	var block tree.Block
-	for _, name := range r.Index.SortedPaths() {
-		state := r.Index.Get(name)
+	for _, name := range r.CompleteFiles.SortedPaths() {
+		state := r.CompleteFiles.Get(name)
 		e := &tree.Entry{Meta: state.Meta}
 		for n := range state.Blocks() {
 			if err := ctx.Err(); err != nil {

@@ -76,7 +76,7 @@ func (st *States) addRemovalPoint(ctx context.Context, protected *removalPoints,
 	present := st.host.Content().Index
 	var paths []string
 	var lost int64
-	for p, e := range reader.List.All() {
+	for p, e := range reader.AllFiles.All() {
 		if shrunk := e.Used() - present.Get(p).OrEmpty().Used(); shrunk > 0 {
 			paths = append(paths, p)
 			lost += shrunk

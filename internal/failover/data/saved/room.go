@@ -29,8 +29,8 @@ func (st *States) limitsWith(free int64) retention.Limits {
 	return limits
 }
 
-// tidy keeps the restore points within their share of the room. It also frees the room of unused blocks once a day.
-func (st *States) tidy(ctx context.Context) error {
+// keepWithinShare keeps the restore points within their share of the room. It also frees the room of unused blocks once a day.
+func (st *States) keepWithinShare(ctx context.Context) error {
 	// The blocks of an import are about to be a kept state, so they must not push points out.
 	grown := st.upkeep.grown && st.importing == nil
 	exceeds := func() bool { return grown && st.PointBytes() > st.limits().Most }
@@ -64,7 +64,7 @@ func (st *States) tidy(ctx context.Context) error {
 		return nil
 	}
 	// The catalog exceeds its memory, so points end that could otherwise stay. The oldest unreplaced removal is spared.
-	c.Urgent = true
+	c.Unlimited = true
 	short := retention.Shortage{Level: retention.Pressing}
 	if points := st.unreplaced(); len(points) > 0 {
 		short.Spared = []uint64{points[0].Number}

@@ -38,7 +38,7 @@ func (st *States) SaveKept(ctx context.Context, state packstore.State, index *tr
 	err = st.PackBlocks(ctx, Blocks{Index: index, Lineage: state.Lineage, Wanted: func(string, int64) bool { return true }}, room)
 	if IsFull(err) {
 		// The blocks that the failed attempt has packed are freed at once, because the disk is full.
-		_, cleanErr := st.clean(ctx, packstore.Cleaning{Urgent: true})
+		_, cleanErr := st.clean(ctx, packstore.Cleaning{Unlimited: true})
 		return 0, cmp.Or(cleanErr, err)
 	}
 	if err != nil {
@@ -93,8 +93,8 @@ func (st *States) HasLineage(lineage string) bool {
 	return slices.ContainsFunc(st.packs.List(), func(s packstore.State) bool { return s.Lineage == lineage })
 }
 
-// BorrowedKeys returns the lineages of the states that may need blocks of the folders.
-func (st *States) BorrowedKeys() map[string]bool {
+// BorrowingLineages returns the lineages of the states that may need blocks of the folders.
+func (st *States) BorrowingLineages() map[string]bool {
 	lineages := map[string]bool{}
 	for _, state := range st.packs.List() {
 		if !state.StandsAlone() && state.Reason != packstore.Unreadable {

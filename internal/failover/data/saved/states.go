@@ -15,11 +15,11 @@ import (
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
-// ErrNoPoint means that a saved state has expired or was dropped.
-var ErrNoPoint = packstore.ErrNoState
+// ErrNoState means that a saved state has expired or was dropped.
+var ErrNoState = packstore.ErrNoState
 
-// Point is a saved state of the folders.
-type Point struct {
+// Info describes a saved state, which may be a restore point or a kept state.
+type Info struct {
 	packstore.Summary
 	// Made is when the state was saved.
 	Made time.Time `json:"-"`
@@ -200,28 +200,28 @@ func (st *States) release() {
 // Usage returns the room that the states of the present format take.
 func (st *States) Usage() packstore.Usage { return st.packs.Usage() }
 
-// Points returns the saved states in the order of their numbers.
-func (st *States) Points() (points []Point) {
+// List returns the saved states in the order of their numbers.
+func (st *States) List() (points []Info) {
 	for _, state := range st.packs.List() {
-		points = append(points, Point{state.Summary, state.Made})
+		points = append(points, Info{state.Summary, state.Made})
 	}
 	for _, state := range st.older.List() {
-		points = append(points, Point{cmp.Or(st.olderSeen[state.Number], state.Summary), state.Made})
+		points = append(points, Info{cmp.Or(st.olderSeen[state.Number], state.Summary), state.Made})
 	}
-	slices.SortStableFunc(points, func(a, b Point) int { return cmp.Compare(a.Number, b.Number) })
+	slices.SortStableFunc(points, func(a, b Info) int { return cmp.Compare(a.Number, b.Number) })
 	// A state is in both lists while its conversion is half done.
-	return slices.CompactFunc(points, func(a, b Point) bool { return a.Number == b.Number })
+	return slices.CompactFunc(points, func(a, b Info) bool { return a.Number == b.Number })
 }
 
-// HasPoint reports whether a state is listed.
-func (st *States) HasPoint(number uint64) bool {
-	return slices.ContainsFunc(st.Points(), func(p Point) bool { return p.Number == number })
+// HasState reports whether a state is listed.
+func (st *States) HasState(number uint64) bool {
+	return slices.ContainsFunc(st.List(), func(p Info) bool { return p.Number == number })
 }
 
 // Drop removes a saved state. Its room is freed by the next Maintain, or at once in the role Broken.
 func (st *States) Drop(ctx context.Context, number uint64) error {
-	if !st.HasPoint(number) {
-		return ErrNoPoint
+	if !st.HasState(number) {
+		return ErrNoState
 	}
 	st.ledger.cleanSoon()
 	// The ledger is saved first, or a restart could give the number of the dropped state to another one.
@@ -240,6 +240,6 @@ func (st *States) Drop(ctx context.Context, number uint64) error {
 	if err := st.expireTrash(); err != nil {
 		return err
 	}
-	_, err := st.clean(ctx, packstore.Cleaning{Urgent: true})
+	_, err := st.clean(ctx, packstore.Cleaning{Unlimited: true})
 	return err
 }

@@ -84,7 +84,7 @@ func (st *States) Maintain(ctx context.Context) (err error) {
 	if err := st.endStates(nil, retention.Shortage{}); err != nil {
 		return err
 	}
-	if err := st.tidy(ctx); err != nil {
+	if err := st.keepWithinShare(ctx); err != nil {
 		return err
 	}
 	// With clearly more room, more files can get a copy. The margin of a quarter keeps small changes of the room from
@@ -124,7 +124,7 @@ func (st *States) Review(ctx context.Context) error {
 	defer cancel()
 	for len(u.unreviewed) > 0 && time.Since(began) < upkeepFor {
 		_, err := st.packs.Read(limited, u.unreviewed[0], st.lender())
-		if err != nil && !errors.Is(err, ErrNoPoint) && !errors.Is(err, context.DeadlineExceeded) {
+		if err != nil && !errors.Is(err, ErrNoState) && !errors.Is(err, context.DeadlineExceeded) {
 			return err
 		}
 		u.unreviewed = u.unreviewed[1:]

@@ -101,7 +101,7 @@ func gapOf(ctx context.Context, s *packstore.Snapshot, room int64) (gap, error) 
 	g := gap{wants: Wants{Lineage: s.Lineage}}
 	var block tree.Block
 	for _, p := range s.Incomplete {
-		e := s.List.Get(p)
+		e := s.AllFiles.Get(p)
 		name := []byte(p)
 		for n, hash := range e.Blocks() {
 			switch {

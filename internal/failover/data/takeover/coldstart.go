@@ -35,9 +35,9 @@ func (a Absence) Error() string {
 
 func (Absence) Unwrap() error { return ErrYield }
 
-// Await returns an Absence while a takeover must wait for the last holder, and otherwise nil. peers has the devices
+// Check returns an Absence while a takeover must wait for the last holder, and otherwise nil. peers has the devices
 // that have answered.
-func (c ColdStart) Await(set api.DataSet, peers map[string]Peer) error {
+func (c ColdStart) Check(set api.DataSet, peers map[string]Peer) error {
 	if c.KnowsHolder || c.Age >= BootPatience {
 		return nil
 	}

@@ -32,7 +32,7 @@ func TestColdStart(t *testing.T) {
 		c.silent.ID = "c"
 		c.silent.Name = "c"
 		c.start.Members = []api.Member{{ID: "a", Name: "a", Self: true}, c.silent, {ID: "b", Name: "b"}, {ID: "voter", Name: "voter"}}
-		absent, _ := errors.AsType[Absence](c.start.Await(set, c.peers))
+		absent, _ := errors.AsType[Absence](c.start.Check(set, c.peers))
 		if got := strings.Join(absent, " "); got != c.want {
 			t.Errorf("%s: it waits for %q, want %q", name, got, c.want)
 		}

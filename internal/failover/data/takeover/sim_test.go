@@ -203,7 +203,7 @@ func (w *world) send(from, to *device) {
 		to.copy = sent
 		to.content = content
 		if w.IntN(5) > 0 {
-			t.Confirmed(to.id, sent.Version, sent.Time, w.now)
+			t.NoteConfirmed(to.id, sent.Version, sent.Time, w.now)
 			w.safe = t.Safe()
 		}
 	})
@@ -288,7 +288,7 @@ func TestIdleProgramKeepsAnAbsentStandby(t *testing.T) {
 	now := time.Unix(1, 0)
 	v := Version{Token: 1, Number: 1}
 	tracker := NewTracker(api.DataSet{ID: "x", Device: "a", Current: []string{"a", "b"}}, Version{}, simLoss, now)
-	tracker.Confirmed("b", v, now, now)
+	tracker.NoteConfirmed("b", v, now, now)
 	now = now.Add(time.Hour)
 	tracker.Captured(v, now)
 	if _, needed := tracker.Propose(1, false, now); needed {

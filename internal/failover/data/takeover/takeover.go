@@ -56,7 +56,7 @@ var (
 	ErrRecovered = errors.New("the cluster was recovered, and may not know the newest copy of the data")
 	ErrNoCopy    = errors.New("it has no whole copy of the data")
 	ErrBehind    = errors.New("its copy of the data is not current")
-	ErrOldImage  = errors.New("its copy of the data is older than one that it has confirmed, as on a card from an old image")
+	ErrOldCard   = errors.New("its copy of the data is older than one that it has confirmed, as on a card from an old image")
 )
 
 // Admit returns the reason why this device must not take the lock, or nil. set.Device is the ID of this device.
@@ -88,9 +88,10 @@ func Decide(set api.DataSet, own Copy, peers map[string]Peer, turns Turns) (curr
 		same := peer.ID == own.ID
 		switch {
 		case device == set.Device:
-		// This device has confirmed the peer's safe version, and no longer has it.
+		// Every device in the set has once confirmed the peer's safe version, whatever has become of the peer's copy
+		// since. So this device has lost a version.
 		case same && own.Version.Before(peer.Safe):
-			return nil, ErrOldImage
+			return nil, ErrOldCard
 		// Only an exact copy stays current. An older one would add its own lag to the loss of this takeover.
 		case same && peer.Whole && peer.Version == own.Version:
 			current = append(current, device)
@@ -106,7 +107,8 @@ func Decide(set api.DataSet, own Copy, peers map[string]Peer, turns Turns) (curr
 }
 
 // Diverged reports whether a copy may have content that a holder never had. That holder has this token, and has started
-// on the version base of the data with this ID.
+// on the version base of the data with this ID. The copy has diverged if it is of other data, if it is a former
+// holder's own folders, or if an earlier holder has sent it a version beyond base.
 func Diverged(own Copy, id string, token uint64, base Version) bool {
 	return own.ID != id || own.Version == own.Version.Live() || (own.Version.Token < token && base.Before(own.Version))
 }

@@ -38,7 +38,7 @@ func TestDecide(t *testing.T) {
 		"edited":            {"c", Peer{Copy: edited, Fitness: Fit}, nil},
 		"other data":        {"c", Peer{Copy: other, Fitness: Fit}, nil},
 		"not current":       {"d", Peer{Copy: newer, Fitness: Fit}, nil},
-		"own card is old":   {"c", Peer{Copy: copyAt(9, 8), Fitness: Fit}, ErrOldImage},
+		"own card is old":   {"c", Peer{Copy: copyAt(9, 8), Fitness: Fit}, ErrOldCard},
 	} {
 		current, err := Decide(set, own, map[string]Peer{"b": {Copy: own}, c.device: c.peer}, nil)
 		if !errors.Is(err, c.want) || (err == nil && !slices.Equal(current, []string{"a", "b"})) {
@@ -56,7 +56,7 @@ func TestWaitingPeerUsesNoTurn(t *testing.T) {
 	set := api.DataSet{ID: "x", Device: "a", Current: []string{"a", "b"}}
 	turns := Turns{}
 	for n := range 2 * pendingTurns {
-		peer := Peer{Copy: copyAt(6, 5), Fitness: Fit, Waiting: n < 2*pendingTurns-fitTurns}
+		peer := Peer{Copy: copyAt(6, 5), Fitness: Fit, Yielding: n < 2*pendingTurns-fitTurns}
 		_, err := Decide(set, copyAt(5, 4), map[string]Peer{"b": peer}, turns)
 		yield, yields := errors.AsType[Yield](err)
 		if !yields {

@@ -112,8 +112,8 @@ func (t *Tracker) NoteCopy(device string, c Copy) {
 	}
 }
 
-// Confirmed notes that a standby has flushed the version v, which was captured at the instant at.
-func (t *Tracker) Confirmed(device string, v Version, at, now time.Time) {
+// NoteConfirmed notes that a standby has flushed the version v, which was captured at the instant at.
+func (t *Tracker) NoteConfirmed(device string, v Version, at, now time.Time) {
 	if v == t.newest.version {
 		at = t.newest.at
 	}
@@ -137,22 +137,23 @@ func (t *Tracker) Confirmed(device string, v Version, at, now time.Time) {
 	}
 }
 
-// Safe returns a version that each device in the set has confirmed, and that each device will have when it joins.
+// Safe returns a version that each device in the set has confirmed, and that each device will have when it joins. It is
+// the zero Version until the first confirmation.
 func (t *Tracker) Safe() Version { return t.safe }
 
 // MayBeCurrent reports whether a standby is in the set, or a proposal may still put it there.
 func (t *Tracker) MayBeCurrent(device string) bool { return t.mayBeCurrent[device] }
 
-// Has reports whether v is the last version that a standby has confirmed.
-func (t *Tracker) Has(device string, v Version) bool { return t.standbys[device].version == v }
+// HasVersion reports whether v is the last version that a standby has confirmed.
+func (t *Tracker) HasVersion(device string, v Version) bool { return t.standbys[device].version == v }
 
-// Confirms reports whether a standby has confirmed any version of a run. run is the Live version of that run.
-func (t *Tracker) Confirms(device string, run Version) bool {
+// HasConfirmedRun reports whether a standby has confirmed any version of a run. run is the Live version of that run.
+func (t *Tracker) HasConfirmedRun(device string, run Version) bool {
 	return t.standbys[device].version.Live() == run
 }
 
-// Behind returns the age of the oldest change that a standby may lack. ok is false if the standby has no version.
-func (t *Tracker) Behind(device string, now time.Time) (lag time.Duration, ok bool) {
+// Lag returns the age of the oldest change that a standby may lack. ok is false if the standby has no version.
+func (t *Tracker) Lag(device string, now time.Time) (lag time.Duration, ok bool) {
 	has, ok := t.standbys[device]
 	if !t.ended.IsZero() {
 		now = t.ended
@@ -162,9 +163,9 @@ func (t *Tracker) Behind(device string, now time.Time) (lag time.Duration, ok bo
 
 func (t *Tracker) within(device string, limit time.Duration, now time.Time) bool {
 	if t.final {
-		return t.Has(device, t.newest.version)
+		return t.HasVersion(device, t.newest.version)
 	}
-	lag, ok := t.Behind(device, now)
+	lag, ok := t.Lag(device, now)
 	return ok && lag <= limit
 }
 
@@ -173,7 +174,7 @@ func (t *Tracker) Slack(now time.Time) time.Duration {
 	slack := t.maxLoss
 	for device := range t.mayBeCurrent {
 		// A standby without a version gets the greatest possible lag.
-		lag, _ := t.Behind(device, now)
+		lag, _ := t.Lag(device, now)
 		slack = min(slack, t.maxLoss-lag)
 	}
 	return slack

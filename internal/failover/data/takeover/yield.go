@@ -25,10 +25,11 @@ type Peer struct {
 	Fitness Fitness
 	// Starting means that the device is alive, but cannot name its copy yet. That copy may be the newest.
 	Starting bool
-	// Waiting means that the device is itself leaving the lock to a third device. Its own turns limit that wait, so it
+	// Yielding means that the device is itself leaving the lock to a third device. Its own turns limit that wait, so it
 	// uses up none of the turns that this device gives it.
-	Waiting bool
-	// DiskFull means that the device cannot open its copy for lack of room. That copy may still be whole.
+	Yielding bool
+	// DiskFull means that the device cannot open its copy for lack of room. That copy may still be whole. No decision
+	// here uses the field, but the caller does when its own copy is damaged.
 	DiskFull bool
 	// KnowsHolder means that the device is the last holder, or has heard a holder since its own start.
 	KnowsHolder bool
@@ -63,7 +64,8 @@ func (y Yield) Error() string {
 
 func (Yield) Unwrap() error { return ErrYield }
 
-// Turns counts how often this device has yielded to each peer since the current set last changed.
+// Turns counts how often this device has yielded to each peer. The caller begins with empty Turns whenever the current
+// set changes.
 type Turns map[turnKey]int
 
 // turnKey names a peer in one step of its start. The peer thus gets new turns when it has got further: from starting to
@@ -77,7 +79,7 @@ func turnKeyOf(y Yield) turnKey { return turnKey{y.Device, y.Peer.Starting, y.Pe
 
 // Give counts one turn for the peer of a Yield.
 func (t Turns) Give(y Yield) {
-	if !y.Peer.Waiting {
+	if !y.Peer.Yielding {
 		t[turnKeyOf(y)]++
 	}
 }
@@ -85,7 +87,7 @@ func (t Turns) Give(y Yield) {
 // remain reports whether a peer has a further turn.
 func (t Turns) remain(y Yield) bool {
 	switch {
-	case y.Peer.Waiting:
+	case y.Peer.Yielding:
 		return true
 	case y.Peer.Starting || y.Peer.Fitness == Pending:
 		return t[turnKeyOf(y)] < pendingTurns

@@ -40,13 +40,13 @@ func (s *State) Intend(next Intent) {
 	s.Intents = append(open[max(0, len(open)-maxIntents+1):], next)
 }
 
-// Recall notes that a person restores a saved state, which ends the warning about the edit in that state. It also
+// NoteRestored notes that a person restores a saved state, which ends the warning about the edit in that state. It also
 // forgets the recalled states that no longer exist.
-func (s *State) Recall(number uint64, points []saved.Point) {
+func (s *State) NoteRestored(number uint64, points []saved.Info) {
 	gone := func(n uint64) bool {
-		return !slices.ContainsFunc(points, func(p saved.Point) bool { return p.Number == n && p.Edit != "" })
+		return !slices.ContainsFunc(points, func(p saved.Info) bool { return p.Number == n && p.Edit != "" })
 	}
-	s.Recalled = slices.DeleteFunc(append(slices.Clone(s.Recalled), number), gone)
+	s.Restored = slices.DeleteFunc(append(slices.Clone(s.Restored), number), gone)
 }
 
 // BeginRestore marks the content to be saved before a saved state replaces it. skipsJournal says that the versions in

@@ -3,8 +3,8 @@
 //
 // Package store looks at the disk, calls a transition of State with what it has seen, and saves the result. It may read
 // every field, and writes none; archtest checks that. Only the Ledger is lent to package saved. An exported method with
-// a pointer receiver is a transition, and any other method only reads. A transition does not check the phase in which
-// it is called.
+// a pointer receiver is a transition, and any other method only reads. No transition refuses a phase, so package store
+// must call each one only where the table below has it.
 //
 // # Terms
 //
@@ -19,8 +19,9 @@
 //
 //  1. A program starts only on a whole copy (Phase.Whole), or on files that a person has chosen.
 //  2. Content that no other device may have (Phase.Unique) becomes a saved state before it is overwritten.
-//  3. Once content must be kept until a person drops it (State.MustKeep), no later event lowers its reason. That
-//     promise ends when the content has been saved, when the program runs on it, or when the person undoes the edit.
+//  3. Once content must be kept until a person drops it (State.MustKeep), no later edit or damage lowers its reason.
+//     That promise ends when the content has been saved, when the program runs on it, or when the person undoes the
+//     edit. ExpectDeletion and LoseProof overwrite the reason, so package store does not call them for such content.
 //  4. A person's changes become the service's data only on the author, and only while no newer version has arrived. On
 //     any other device they make the folders foreign.
 //  5. A folder that is missing or empty is never taken for the service's data if a failure could have caused that.
@@ -54,7 +55,8 @@
 //	any          Authoring    BeginRun       the program starts
 //	HandedOver   Authoring    Diverge        the holder never had this version
 //	an author    Authoring    TakeEdit       files have changed, and the folders are not behind
-//	an author    Authoring    AdoptFolders   see below; also when vacated folders are back
+//	an author    Authoring    AdoptFolders   see below
+//	Foreign      Authoring    AdoptFolders   the mount that the folders await is back
 //	an author    Authoring    Unseal         an earlier release may have missed a write
 //	Authoring    HandedOver   Seal           a standby has the last version of the run
 //	any          Tainted      TakeEdit       files have changed below a confirmed journal
@@ -81,11 +83,12 @@
 //	emptied                                unchanged   Foreign, warning    Authoring
 //	made anew, and empty                   Foreign     Foreign, warning    Authoring
 //	replaced by one with files             Foreign     Foreign, warning    Authoring
-//	empty, and on another disk             unchanged   Foreign, warning    Foreign, vacated
-//	uncovered by the end of a bind mount   Foreign     Foreign             Foreign, vacated
+//	empty, and on another disk             unchanged   Foreign, warning    Foreign, awaits mount
+//	revealed by the end of a bind mount    Foreign     Foreign             Foreign, awaits mount
 //	added or dropped                       Foreign     Authoring           Authoring
 //
-// A standby's folder may have been emptied by a version. So a standby notices only another inode here, and leaves the
-// rest to its stored hashes. Vacated folders become the program's again when their disk or bind mount is back. If the
-// service keeps none of its folders, even an author becomes Foreign.
+// An author that is behind counts as a standby. A standby's folder may have been emptied by a version. So "unchanged"
+// holds while the folder has its inode, and the stored hashes then show any edit. With another inode, a standby becomes
+// Foreign. Folders that await a mount become the program's again when their disk or bind mount is back. If the service
+// keeps none of its folders, even an author becomes Foreign.
 package origin

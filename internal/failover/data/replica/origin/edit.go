@@ -24,9 +24,9 @@ type Edit struct {
 	// be too high, because each look may count the entries other than Path again.
 	Path  []byte `json:"path,omitempty"`
 	Count int    `json:"count,omitempty"`
-	// Closed means that the stored hashes are no longer those from just before the edit, so that a comparison with them
+	// Final means that the stored hashes are no longer those from just before the edit, so that a comparison with them
 	// must not replace this description.
-	Closed bool `json:"closed,omitempty"`
+	Final bool `json:"closed,omitempty"`
 }
 
 // lastChange estimates when the folders got their present content. Files can have any date, so the newest date is kept
@@ -72,11 +72,11 @@ func (s *State) NameEdit(names []string, emptied string, hashesFit bool) {
 	}
 	edit.Emptied = cmp.Or(emptied, edit.Emptied)
 	switch {
-	case len(names) == 0 || (edit.Closed && !hashesFit):
+	case len(names) == 0 || (edit.Final && !hashesFit):
 	// A scan has stored the earlier edit in the hashes, so names has only the files of a further edit.
 	case edit.Count > 0 && hashesFit:
 		edit.Count += len(slices.DeleteFunc(names, func(p string) bool { return p == string(edit.Path) }))
-		edit.Closed = true
+		edit.Final = true
 	case hashesFit || s.Reason == packstore.Edited:
 		edit.Path = []byte(names[0])
 		edit.Count = len(names)

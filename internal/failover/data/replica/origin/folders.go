@@ -20,8 +20,8 @@ type Mark struct {
 	// Disk identifies the file system, as tree.DiskOf does. It is empty in the marks of releases up to 0.5.
 	Disk  string `json:"disk,omitempty"`
 	Inode uint64 `json:"inode"`
-	// Filled means that the folder has files. It is kept up to date only on an author.
-	Filled bool `json:"filled,omitempty"`
+	// HasFiles means that the folder has files. It is kept up to date only on an author.
+	HasFiles bool `json:"filled,omitempty"`
 }
 
 // folderFate is what has become of a folder since its mark was stored.
@@ -35,27 +35,27 @@ const (
 	folderUnmounted
 	// folderEmptied means that the folder has lost its files, and is on the same disk and mount as before.
 	folderEmptied
-	// folderVacant means that the folder is empty, and may be what a failed mount has left.
-	folderVacant
+	// folderEmptyInDoubt means that the folder is empty, and may be what a failed mount has left.
+	folderEmptyInDoubt
 	// folderSwapped means that another folder with files has taken its place.
 	folderSwapped
 	// folderRevealed means that a bind mount has ended, so that the files which it covered show.
 	folderRevealed
 )
 
-// fateOf finds a folder among the present marks, and returns what has become of it. knowsFilled says that old.Filled is
-// up to date.
-func (s *State) fateOf(old Mark, marks []Mark, knowsFilled bool) folderFate {
+// fateOf finds a folder among the present marks, and returns what has become of it. knowsFiles says that old.HasFiles
+// is up to date.
+func (s *State) fateOf(old Mark, marks []Mark, knowsFiles bool) folderFate {
 	i := slices.IndexFunc(marks, func(m Mark) bool { return m.Path == old.Path })
 	if i < 0 {
 		return folderDropped
 	}
 	now := marks[i]
 	replaced := now.Inode != old.Inode
-	// A mount point is a prefix of the folder's path, so a shorter one means that a mount has ended.
-	empty := !now.Filled && (replaced || (knowsFilled && old.Filled))
-	// A missing bind mount counts only with another inode, because a sandbox may show the same folder without it.
-	unbound := (replaced || s.Vacated) && len(cmp.Or(now.Bind, now.Mount)) < len(old.Bind)
+	empty := !now.HasFiles && (replaced || (knowsFiles && old.HasFiles))
+	// A mount point is a prefix of the folder's path, so a shorter one means that a mount has ended. A missing bind
+	// mount counts only with another inode, because a sandbox may show the same folder without it.
+	unbound := (replaced || s.AwaitsMount) && len(cmp.Or(now.Bind, now.Mount)) < len(old.Bind)
 	inPlace := !unbound && s.sameDisk(old, now)
 	switch {
 	case len(now.Mount) < len(old.Mount):
@@ -63,7 +63,7 @@ func (s *State) fateOf(old Mark, marks []Mark, knowsFilled bool) folderFate {
 	case empty && inPlace:
 		return folderEmptied
 	case empty:
-		return folderVacant
+		return folderEmptyInDoubt
 	case unbound:
 		return folderRevealed
 	case replaced:
@@ -73,10 +73,10 @@ func (s *State) fateOf(old Mark, marks []Mark, knowsFilled bool) folderFate {
 }
 
 // sameDisk reports whether two marks are on the same file system. For an old mark without a Disk it compares the
-// inodes. That proves nothing once the folders are vacated, because the mark then has the inode of the wrong folder.
+// inodes. That proves nothing while the folders await a mount, because the mark then has the inode of the wrong folder.
 func (s *State) sameDisk(old, now Mark) bool {
 	if old.Disk == "" {
-		return old.Inode == now.Inode && !s.Vacated
+		return old.Inode == now.Inode && !s.AwaitsMount
 	}
 	return old.Disk == now.Disk
 }
@@ -96,9 +96,9 @@ func (s State) LostFolder(marks []Mark) string {
 	return ""
 }
 
-// AllInPlace reports whether empty folders with these marks would all be on the disks and mounts that the state has
+// AllWouldBeEmptied reports whether empty folders with these marks would all be on the disks and mounts that the state has
 // recorded.
-func (s State) AllInPlace(places []Mark) bool {
+func (s State) AllWouldBeEmptied(places []Mark) bool {
 	return !slices.ContainsFunc(s.Folders, func(old Mark) bool { return s.fateOf(old, places, true) != folderEmptied })
 }
 
@@ -111,8 +111,8 @@ func (s State) SameExclude(patterns []string) bool {
 type Seen struct {
 	Marks   []Mark
 	Exclude []string
-	// Uncovered means that there are files which the state's patterns exclude, and the present patterns do not.
-	Uncovered bool
+	// NewlyIncluded means that there are files which the state's patterns exclude, and the present patterns do not.
+	NewlyIncluded bool
 	// Behind means that the journal has a version that the folders lack.
 	Behind bool
 	At     time.Time
@@ -139,15 +139,15 @@ type survey struct {
 	unmounted string
 	// swapped is the last folder that is swapped.
 	swapped string
-	// changed has the folders that are swapped or vacant.
+	// changed has the folders that are swapped, or empty in doubt.
 	changed []string
 	emptied bool
-	// missing means that a folder is vacant or revealed.
+	// missing means that a folder is empty in doubt, or revealed.
 	missing bool
 	// usable means that a program could go on with at least one folder.
 	usable bool
-	// vacated is the next value of State.Vacated.
-	vacated bool
+	// awaitsMount is the next value of State.AwaitsMount.
+	awaitsMount bool
 }
 
 func (s *State) survey(seen Seen) survey {
@@ -156,7 +156,7 @@ func (s *State) survey(seen Seen) survey {
 		fate := s.fateOf(old, seen.Marks, v.stoppedCleanly || v.cutOff)
 		// After a power cut, the check of the file system may have emptied the folder, so that is no person's wish.
 		if fate == folderEmptied && !v.stoppedCleanly {
-			fate = folderVacant
+			fate = folderEmptyInDoubt
 		}
 		switch fate {
 		case folderUnmounted:
@@ -170,7 +170,7 @@ func (s *State) survey(seen Seen) survey {
 			v.usable = true
 			v.swapped = old.Path
 			v.changed = append(v.changed, old.Path)
-		case folderVacant:
+		case folderEmptyInDoubt:
 			v.missing = true
 			v.changed = append(v.changed, old.Path)
 		case folderRevealed:
@@ -178,7 +178,7 @@ func (s *State) survey(seen Seen) survey {
 		}
 	}
 	if v.stoppedCleanly && v.missing {
-		v.vacated = slices.EqualFunc(seen.Marks, s.Folders, samePath)
+		v.awaitsMount = slices.EqualFunc(seen.Marks, s.Folders, samePath)
 	}
 	return v
 }
@@ -203,9 +203,9 @@ func (s State) JudgeFolders(seen Seen) Verdict {
 	}
 	same := slices.EqualFunc(seen.Marks, s.Folders, sameInode) && s.SameExclude(seen.Exclude)
 	news := v.missing || v.emptied
-	// Vacated folders are known to be missing, so only the end of that condition is news.
-	if s.Vacated {
-		news = !v.vacated
+	// Folders that await a mount are known to be missing, so only the end of that condition is news.
+	if s.AwaitsMount {
+		news = !v.awaitsMount
 	}
 	n := len(s.Folders)
 	return Verdict{Changed: news || !same, Reordered: n > len(seen.Marks) || !slices.EqualFunc(seen.Marks[:n], s.Folders, sameBase)}
@@ -220,14 +220,14 @@ func (s *State) AdoptFolders(seen Seen) {
 	case v.cutOff && v.swapped != "":
 		s.Swap = swap
 		// The Swap warns of this change, so the edit needs no name of its own.
-		s.Edit = Edit{Closed: true}
+		s.Edit = Edit{Final: true}
 	case v.cutOff && len(v.changed) > 0:
 		s.Swap = swap
-		s.Swap.Vacant = seen.At
+		s.Swap.FoundEmptyAt = seen.At
 		s.Edit = Edit{}
 	case v.swapped != "", v.missing, v.emptied:
 		s.Edit = Edit{Folder: v.swapped}
-	case s.gainsFiles(seen.Marks) || seen.Uncovered:
+	case s.gainsFiles(seen.Marks) || seen.NewlyIncluded:
 		// The added files were never replicated, so they are kept unless the program starts on them.
 		reason = packstore.OwnData
 	default:
@@ -235,20 +235,20 @@ func (s *State) AdoptFolders(seen Seen) {
 	}
 	s.invalidate(reason, v.nextPhase())
 	marks := slices.Clone(seen.Marks)
-	if v.vacated {
+	if v.awaitsMount {
 		marks = keepMissing(s.Folders, marks)
 	}
-	s.Vacated = v.vacated
+	s.AwaitsMount = v.awaitsMount
 	s.Folders = marks
 	s.Exclude = seen.Exclude
 	s.Version = s.Version.Live()
 }
 
 // keepMissing returns the new marks, but with the disk, the bind mount and the files of the old ones. The folders thus
-// stay vacant or revealed at each further look, until what is missing is back.
+// count as missing at each further look, until what is missing is back.
 func keepMissing(old, marks []Mark) []Mark {
 	for i := range marks {
-		marks[i].Filled = marks[i].Filled || old[i].Filled
+		marks[i].HasFiles = marks[i].HasFiles || old[i].HasFiles
 		marks[i].Bind = old[i].Bind
 		marks[i].Disk = old[i].Disk
 	}
@@ -258,7 +258,7 @@ func keepMissing(old, marks []Mark) []Mark {
 // gainsFiles reports whether a folder that is added to an existing copy has files.
 func (s *State) gainsFiles(marks []Mark) bool {
 	return len(s.Folders) > 0 && slices.ContainsFunc(marks, func(m Mark) bool {
-		return m.Filled && !slices.ContainsFunc(s.Folders, func(old Mark) bool { return old.Path == m.Path })
+		return m.HasFiles && !slices.ContainsFunc(s.Folders, func(old Mark) bool { return old.Path == m.Path })
 	})
 }
 

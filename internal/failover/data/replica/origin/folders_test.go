@@ -16,11 +16,11 @@ func TestFolders(t *testing.T) {
 		{phase: Foreign}, {phase: Tainted, behind: true}, {phase: Filling}, {phase: Following}, {phase: Diverged}, {phase: HandedOver, behind: true},
 		{phase: Authoring}, {phase: Authoring, ended: true}, {phase: HandedOver},
 	}
-	other := Mark{Path: "/etc/app", Mount: "/", Disk: "card", Inode: 3, Filled: true}
+	other := Mark{Path: "/etc/app", Mount: "/", Disk: "card", Inode: 3, HasFiles: true}
 	for _, c := range []struct {
 		fate   string
 		change func(*Mark)
-		// Each result has the phase, the reason, and whether the folders are vacated or a warning is stored.
+		// Each result has the phase, the reason, and whether the folders await a mount or a warning is stored.
 		standby, cutOff, stopped string
 	}{
 		{
@@ -32,16 +32,16 @@ func TestFolders(t *testing.T) {
 			standby: "refused", cutOff: "refused", stopped: "refused",
 		},
 		{
-			fate: "emptied", change: func(m *Mark) { m.Filled = false },
+			fate: "emptied", change: func(m *Mark) { m.HasFiles = false },
 			standby: "same", cutOff: "foreign edited warns", stopped: "authoring edited",
 		},
 		{
-			fate: "made anew", change: func(m *Mark) { m.Filled = false; m.Inode++ },
+			fate: "made anew", change: func(m *Mark) { m.HasFiles = false; m.Inode++ },
 			standby: "foreign edited", cutOff: "foreign edited warns", stopped: "authoring edited",
 		},
 		{
-			fate: "on an empty disk", change: func(m *Mark) { m.Filled = false; m.Disk = "new" },
-			standby: "same", cutOff: "foreign edited warns", stopped: "foreign edited vacated",
+			fate: "on an empty disk", change: func(m *Mark) { m.HasFiles = false; m.Disk = "new" },
+			standby: "same", cutOff: "foreign edited warns", stopped: "foreign edited awaits",
 		},
 		{
 			fate: "swapped", change: func(m *Mark) { m.Inode++ },
@@ -49,7 +49,7 @@ func TestFolders(t *testing.T) {
 		},
 		{
 			fate: "revealed", change: func(m *Mark) { m.Bind = ""; m.Inode++ },
-			standby: "foreign edited", cutOff: "foreign edited", stopped: "foreign edited vacated",
+			standby: "foreign edited", cutOff: "foreign edited", stopped: "foreign edited awaits",
 		},
 		{
 			fate: "dropped for an empty one", change: func(m *Mark) { *m = Mark{Path: "/new"} },
@@ -76,7 +76,7 @@ func TestFolders(t *testing.T) {
 	}
 }
 
-var usb = Mark{Path: "/mnt/usb/data", Mount: "/mnt/usb", Bind: "/mnt/usb/data", Disk: "usb", Inode: 7, Filled: true}
+var usb = Mark{Path: "/mnt/usb/data", Mount: "/mnt/usb", Bind: "/mnt/usb/data", Disk: "usb", Inode: 7, HasFiles: true}
 
 func afterLook(s *State, seen Seen) string {
 	switch v := s.JudgeFolders(seen); {
@@ -87,8 +87,8 @@ func afterLook(s *State, seen Seen) string {
 	}
 	s.AdoptFolders(seen)
 	text := strings.TrimSpace(fmt.Sprint(s.Phase, " ", s.Reason))
-	if s.Vacated {
-		text += " vacated"
+	if s.AwaitsMount {
+		text += " awaits"
 	}
 	if s.Swap.Folder != "" {
 		text += " warns"
@@ -99,11 +99,11 @@ func afterLook(s *State, seen Seen) string {
 func TestMarkOfAReleaseGoesByTheInode(t *testing.T) {
 	old := usb
 	old.Disk = ""
-	for inode, want := range map[uint64]string{usb.Inode: "authoring edited", 99: "foreign edited vacated"} {
+	for inode, want := range map[uint64]string{usb.Inode: "authoring edited", 99: "foreign edited awaits"} {
 		s := State{Phase: HandedOver, Folders: []Mark{old}}
 		now := usb
 		now.Inode = inode
-		now.Filled = false
+		now.HasFiles = false
 		got := afterLook(&s, Seen{Marks: []Mark{now}})
 		if again := afterLook(&s, Seen{Marks: []Mark{now}}); again != "same" || got != want {
 			t.Errorf("inode %d: %s, and then %s", inode, got, again)
@@ -113,7 +113,7 @@ func TestMarkOfAReleaseGoesByTheInode(t *testing.T) {
 
 func TestMissingFolderIsInPlaceOnlyOnItsOwnDiskAndMount(t *testing.T) {
 	const dir = "/mnt/usb/data"
-	plain := Mark{Path: dir, Mount: "/mnt/usb", Disk: "usb", Inode: 7, Filled: true}
+	plain := Mark{Path: dir, Mount: "/mnt/usb", Disk: "usb", Inode: 7, HasFiles: true}
 	onUSB := Mark{Path: dir, Mount: "/mnt/usb", Disk: "usb"}
 	for name, c := range map[string]struct {
 		old, place Mark
@@ -128,7 +128,7 @@ func TestMissingFolderIsInPlaceOnlyOnItsOwnDiskAndMount(t *testing.T) {
 		"a mark of a release":  {Mark{Path: dir, Mount: "/mnt/usb", Inode: 7}, onUSB, false},
 	} {
 		s := State{Folders: []Mark{{Path: "/etc/app", Mount: "/", Disk: "card", Inode: 3}, c.old}}
-		if got := s.AllInPlace([]Mark{{Path: "/etc/app", Mount: "/", Disk: "card"}, c.place}); got != c.want {
+		if got := s.AllWouldBeEmptied([]Mark{{Path: "/etc/app", Mount: "/", Disk: "card"}, c.place}); got != c.want {
 			t.Errorf("%s: %t", name, got)
 		}
 	}
@@ -137,23 +137,23 @@ func TestMissingFolderIsInPlaceOnlyOnItsOwnDiskAndMount(t *testing.T) {
 func TestFateOfFolder(t *testing.T) {
 	old := usb
 	for name, c := range map[string]struct {
-		change      func(*Mark)
-		knowsFilled bool
-		want        folderFate
+		change     func(*Mark)
+		knowsFiles bool
+		want       folderFate
 	}{
 		"as it was":            {func(*Mark) {}, true, folderIntact},
 		"no longer in --data":  {func(m *Mark) { m.Path = "/other" }, true, folderDropped},
 		"its disk is gone":     {func(m *Mark) { m.Mount = "/" }, true, folderUnmounted},
-		"emptied":              {func(m *Mark) { m.Filled = false }, true, folderEmptied},
-		"emptied by a version": {func(m *Mark) { m.Filled = false }, false, folderIntact},
+		"emptied":              {func(m *Mark) { m.HasFiles = false }, true, folderEmptied},
+		"emptied by a version": {func(m *Mark) { m.HasFiles = false }, false, folderIntact},
 		"a backup":             {func(m *Mark) { m.Inode = 8 }, true, folderSwapped},
-		"an empty disk":        {func(m *Mark) { *m = Mark{Path: m.Path, Mount: m.Mount, Bind: m.Bind} }, false, folderVacant},
-		"below a bind mount":   {func(m *Mark) { *m = Mark{Path: m.Path, Mount: m.Mount, Filled: true} }, true, folderRevealed},
+		"an empty disk":        {func(m *Mark) { *m = Mark{Path: m.Path, Mount: m.Mount, Bind: m.Bind} }, false, folderEmptyInDoubt},
+		"below a bind mount":   {func(m *Mark) { *m = Mark{Path: m.Path, Mount: m.Mount, HasFiles: true} }, true, folderRevealed},
 		"in another sandbox":   {func(m *Mark) { m.Bind = "" }, true, folderIntact},
 	} {
 		now := old
 		c.change(&now)
-		if got := new(State).fateOf(old, []Mark{now}, c.knowsFilled); got != c.want {
+		if got := new(State).fateOf(old, []Mark{now}, c.knowsFiles); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)
 		}
 	}

@@ -8,13 +8,13 @@ import (
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
-// maxStarts is the number of takeovers after which a returning device can still tell which of its changes they have
+// maxTakeovers is the number of takeovers after which a returning device can still tell which of its changes they have
 // lost.
-const maxStarts = 16
+const maxTakeovers = 16
 
-// Start records a takeover. Changes that the previous holder made after the version Base are no longer part of the
+// Takeover records a takeover. Changes that the previous holder made after the version Base are no longer part of the
 // data.
-type Start struct {
+type Takeover struct {
 	ID    string           `json:"id"`
 	Token uint64           `json:"token"`
 	Base  takeover.Version `json:"base"`
@@ -53,9 +53,9 @@ type Swap struct {
 	Folder string `json:"folder"`
 	// After is the highest number of a saved state at that time. The files of the new folder go into a later state.
 	After uint64 `json:"after"`
-	// Vacant is when the folder was found without files, so that there is nothing to bring back. It is zero if the
+	// FoundEmptyAt is when the folder was found without files, so that there is nothing to bring back. It is zero if the
 	// folder had files.
-	Vacant time.Time `json:"vacant,omitzero"`
+	FoundEmptyAt time.Time `json:"vacant,omitzero"`
 }
 
 // NoteRefill is called before the data of a holder arrives, which gives an emptied folder its files back. It records
@@ -64,8 +64,8 @@ func (s *State) NoteRefill(now time.Time) {
 	// An existing warning about a replaced folder that has yet to be saved stays, because it tells how to get those
 	// files.
 	unsaved := s.Swap.Folder != "" && s.Swap.After == s.LastNumber
-	if stays := unsaved && s.Swap.Vacant.IsZero(); s.Edit.Emptied != "" && !stays {
-		s.Swap = Swap{Folder: s.Edit.Emptied, After: s.LastNumber, Vacant: now}
+	if stays := unsaved && s.Swap.FoundEmptyAt.IsZero(); s.Edit.Emptied != "" && !stays {
+		s.Swap = Swap{Folder: s.Edit.Emptied, After: s.LastNumber, FoundEmptyAt: now}
 	}
 	s.Edit.Emptied = ""
 }
@@ -77,21 +77,23 @@ type Copied struct {
 	Until   time.Time        `json:"until"`
 }
 
-func lastStarts(starts []Start) []Start { return starts[max(0, len(starts)-maxStarts):] }
-
-// AddStart records a takeover by this device.
-func (s *State) AddStart(start Start) {
-	s.Starts = lastStarts(append(slices.Clone(s.Starts), start))
+func lastTakeovers(takeovers []Takeover) []Takeover {
+	return takeovers[max(0, len(takeovers)-maxTakeovers):]
 }
 
-// LearnStarts takes the list of the last takeovers from a holder.
-func (s *State) LearnStarts(starts []Start) (changed bool) {
-	starts = lastStarts(starts)
-	same := func(a, b Start) bool { return a.ID == b.ID && a.Token == b.Token }
-	if len(starts) == 0 || slices.EqualFunc(starts, s.Starts, same) {
+// AddTakeover records a takeover by this device.
+func (s *State) AddTakeover(next Takeover) {
+	s.Takeovers = lastTakeovers(append(slices.Clone(s.Takeovers), next))
+}
+
+// LearnTakeovers takes the list of the last takeovers from a holder.
+func (s *State) LearnTakeovers(takeovers []Takeover) (changed bool) {
+	takeovers = lastTakeovers(takeovers)
+	same := func(a, b Takeover) bool { return a.ID == b.ID && a.Token == b.Token }
+	if len(takeovers) == 0 || slices.EqualFunc(takeovers, s.Takeovers, same) {
 		return false
 	}
-	s.Starts = starts
+	s.Takeovers = takeovers
 	return true
 }
 

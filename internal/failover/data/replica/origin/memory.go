@@ -53,7 +53,7 @@ func (s *State) NoteBoot(boot string, verdicts []storage.Verdict) (reverted, cha
 
 // Revert records that the folders may have an earlier content, which is neither a version nor an edit.
 func (s *State) Revert() {
-	s.Vacated = false
+	s.AwaitsMount = false
 	s.invalidate(s.Reason, Foreign)
 }
 

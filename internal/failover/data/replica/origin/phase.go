@@ -24,7 +24,8 @@ const (
 	Following Phase = "following"
 	// Diverged files are a version that the present holder never had.
 	Diverged Phase = "diverged"
-	// Authoring files belong to a program that runs here, or did until the device stopped.
+	// Authoring files belong to a program that runs here or has last run here. They may have changes that no standby
+	// has.
 	Authoring Phase = "authoring"
 	// HandedOver files are the last version of a program that ran here. A standby has that version too.
 	HandedOver Phase = "handed-over"
@@ -53,10 +54,10 @@ func (s *State) unrecordedSince() time.Time {
 	switch {
 	case !s.Phase.Author():
 		return time.Time{}
-	case s.Stopped.IsZero() && !s.Started.IsZero():
+	case s.UnrecordedFrom.IsZero() && !s.Started.IsZero():
 		return s.Started.Add(-tree.ClockTick)
 	}
-	return s.Stopped
+	return s.UnrecordedFrom
 }
 
 // StoppedCleanly reports whether the program has ended here in order, and no other data has arrived since. A change of
@@ -65,5 +66,5 @@ func (s State) StoppedCleanly(behind bool) bool {
 	if behind || s.CutOff() {
 		return false
 	}
-	return s.Vacated || s.Phase.Author()
+	return s.AwaitsMount || s.Phase.Author()
 }

@@ -45,7 +45,7 @@ func (s *State) NextGeneration() {
 
 // AnchorChain ties the restore points of formats 1 and 2 to the stored hashes, from which they lead backwards.
 func (s *State) AnchorChain(hashesID string, hashesEnd int64, owesPoint bool, now time.Time) {
-	// Those formats have already listed a point that was still to be made.
+	// Those formats list a point before they make it, so a point that is still owed counts as saved.
 	s.Saved = s.Whole && owesPoint
 	s.Anchor = &undochain.Anchor{
 		Header: undochain.Header{Commit: s.Commit, Reason: s.Reason, Made: now},

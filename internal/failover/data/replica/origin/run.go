@@ -16,14 +16,15 @@ func (s *State) Choose(id string) {
 	s.Swap = Swap{}
 	s.Missed = Missed{}
 	s.Copy = takeover.Copy{ID: id, Version: takeover.Version{}.Live(), Time: s.Time}
-	// Ended keeps CutOff as it was, so the stored hashes stay as trustworthy as they were.
+	// BeginRun is about to enter Authoring, where a false Ended would mean that a run was cut off. That would cast
+	// doubt on stored hashes that are right.
 	s.Ended = !s.CutOff()
 }
 
 // Claim gives the present content the Live version of a new run. BeginRun follows.
 func (s *State) Claim(live takeover.Version, now time.Time) {
 	// Changes from before this run stay unrecorded until NoteHashesStored.
-	s.Stopped = s.unrecordedSince()
+	s.UnrecordedFrom = s.unrecordedSince()
 	s.Version = live
 	s.Started = now
 	s.Ended = false
@@ -49,10 +50,10 @@ func (s *State) FollowProgram(marks []Mark) (changed bool) {
 
 // NoteHashesStored records that the stored hashes have all changes from before the present run.
 func (s *State) NoteHashesStored() (changed bool) {
-	if !s.CutOff() || s.Stopped.IsZero() {
+	if !s.CutOff() || s.UnrecordedFrom.IsZero() {
 		return false
 	}
-	s.Stopped = time.Time{}
+	s.UnrecordedFrom = time.Time{}
 	return true
 }
 
@@ -65,17 +66,17 @@ func (s *State) NoteCopied(c Copied) {
 // equalled the stored hashes, or zero.
 func (s *State) EndRun(seen time.Time) {
 	s.Ended = true
-	s.Stopped = s.unrecordedSince()
+	s.UnrecordedFrom = s.unrecordedSince()
 	if !seen.IsZero() {
 		// The date of a file can lie one tick of the kernel's clock before its write.
-		s.Stopped = seen.Add(-tree.ClockTick)
+		s.UnrecordedFrom = seen.Add(-tree.ClockTick)
 	}
 }
 
 // Seal records the end of a run whose last version a standby has too.
 func (s *State) Seal(c journal.Commit, now time.Time) {
 	s.Commit = c
-	s.Stopped = now
+	s.UnrecordedFrom = now
 	s.enter(HandedOver)
 }
 
@@ -83,11 +84,11 @@ func (s *State) Seal(c journal.Commit, now time.Time) {
 // since are not the service's data.
 func (s *State) RejectRun(folder string, marks []Mark, now time.Time) {
 	s.Swap = Swap{Folder: AsInJSON(folder), After: s.LastNumber}
-	if slices.ContainsFunc(marks, func(m Mark) bool { return m.Path == s.Swap.Folder && !m.Filled }) {
-		s.Swap.Vacant = now
+	if slices.ContainsFunc(marks, func(m Mark) bool { return m.Path == s.Swap.Folder && !m.HasFiles }) {
+		s.Swap.FoundEmptyAt = now
 	}
-	s.Edit = Edit{Closed: true}
+	s.Edit = Edit{Final: true}
 	// The folders must not become the program's own again, because their files come from that run and are no restore.
-	s.Vacated = false
+	s.AwaitsMount = false
 	s.invalidate(packstore.Edited, Foreign)
 }

@@ -86,7 +86,7 @@ func (s *State) EndReplay(last journal.Commit, intact bool) {
 	s.forgetUnsavedLoss()
 	if !intact {
 		s.enter(Foreign)
-		s.Edit.Closed = true
+		s.Edit.Final = true
 		return
 	}
 	s.enter(Following)

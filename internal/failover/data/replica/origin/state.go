@@ -28,14 +28,15 @@ type State struct {
 	// Ended means that this run has ended in order, and that its writes are flushed. Claim clears it. It has a meaning
 	// only in the phase Authoring.
 	Ended bool `json:"ended,omitempty"`
-	// Stopped is the time after which the program or a person may have changed the folders without the stored hashes.
+	// UnrecordedFrom is the time after which the program or a person may have changed the folders without the stored hashes.
 	// If it is zero, that may have happened at any time since Started.
-	Stopped time.Time `json:"stopped,omitzero"`
+	UnrecordedFrom time.Time `json:"stopped,omitzero"`
 	// Copied is the last version of that run that a standby has confirmed.
 	Copied Copied `json:"copied,omitzero"`
-	// Vacated means that the program has ended here in order, but that a folder has since lost its disk or its bind
-	// mount. It is true only in the phase Foreign. AdoptFolders sets it, and any other phase clears it.
-	Vacated bool `json:"vacated,omitempty"`
+	// AwaitsMount means that the program has ended here in order, but that a folder has since lost its disk or its bind
+	// mount. It is true only in the phase Foreign. AdoptFolders sets it. Any other phase clears it, and so do Revert
+	// and RejectRun.
+	AwaitsMount bool `json:"vacated,omitempty"`
 	// Edit describes a person's change. It is valid only with the Reason Edited.
 	Edit Edit `json:"edit,omitzero"`
 	// Boot identifies the boot of the device in which the state was saved. InMemory has the storage.Verdict.Instance of each
@@ -61,8 +62,8 @@ type State struct {
 
 	// Intents has the choices of data that may still commit, or that have yet to be carried out.
 	Intents []Intent `json:"intents,omitempty"`
-	// Starts has the last takeovers, oldest first.
-	Starts []Start `json:"starts,omitempty"`
+	// Takeovers has the last takeovers, oldest first.
+	Takeovers []Takeover `json:"starts,omitempty"`
 
 	saved.Ledger
 	Notes
@@ -71,7 +72,8 @@ type State struct {
 // New returns the state of folders that were never replicated.
 func New() State { return State{Phase: Foreign} }
 
-// Notes has what a person must learn, or has decided. No change of phase clears it.
+// Notes has what a person must learn, or has decided. It outlasts the changes of phase, except that a Loss without a
+// saved state ends with its content.
 type Notes struct {
 	// DamagedFile is the last file that the card has damaged.
 	DamagedFile string    `json:"damaged_file,omitempty"`
@@ -87,8 +89,8 @@ type Notes struct {
 	Loss     Loss   `json:"loss,omitzero"`
 	Swap     Swap   `json:"swap,omitzero"`
 	Missed   Missed `json:"missed,omitzero"`
-	// Recalled has the numbers of the saved states with an edit that a person has restored.
-	Recalled []uint64 `json:"recalled,omitempty"`
+	// Restored has the numbers of the saved states with an edit that a person has restored.
+	Restored []uint64 `json:"recalled,omitempty"`
 	// Tag is the suffix of the IDs of the saved states, or nil until the device has chosen one.
 	Tag *uint64 `json:"tag,omitempty"`
 }
@@ -98,7 +100,7 @@ func (s *State) enter(p Phase) {
 	s.Phase = p
 	s.Saved = false
 	s.Whole = p.Whole()
-	s.Vacated = s.Vacated && p == Foreign
+	s.AwaitsMount = s.AwaitsMount && p == Foreign
 	if p == Following {
 		s.Corrupt = nil
 	}

@@ -106,8 +106,8 @@ var transitions = []transition{
 	},
 	{
 		name: "the holder tells of a takeover",
-		from: Following, call: "LearnStarts", args: with([]Start{{Token: 2}}),
-		to: Following, fields: "Starts",
+		from: Following, call: "LearnTakeovers", args: with([]Takeover{{Token: 2}}),
+		to: Following, fields: "Takeovers",
 	},
 	{
 		name: "a takeover has left changes behind",
@@ -118,13 +118,13 @@ var transitions = []transition{
 	// A run of the program.
 	{
 		name: "this device takes over",
-		from: Following, call: "AddStart", args: with(Start{Token: 2}),
-		to: Following, fields: "Starts",
+		from: Following, call: "AddTakeover", args: with(Takeover{Token: 2}),
+		to: Following, fields: "Takeovers",
 	},
 	{
 		name: "a run claims the content",
 		from: Following, call: "Claim", args: with(takeover.Version{Token: 2}.Live(), noon),
-		to: Following, fields: "Version Started Stopped",
+		to: Following, fields: "Version Started UnrecordedFrom",
 	},
 	{
 		name: "the program starts",
@@ -139,7 +139,7 @@ var transitions = []transition{
 	{
 		name: "the run has stored its hashes",
 		from: Authoring, call: "NoteHashesStored",
-		to: Authoring, fields: "Stopped",
+		to: Authoring, fields: "UnrecordedFrom",
 	},
 	{
 		name: "a standby confirms a version",
@@ -149,12 +149,12 @@ var transitions = []transition{
 	{
 		name: "a run ends without a standby",
 		from: Authoring, call: "EndRun", args: with(noon),
-		to: Authoring, fields: "Ended Stopped",
+		to: Authoring, fields: "Ended UnrecordedFrom",
 	},
 	{
 		name: "a run ends, and a standby has its last version",
 		from: Authoring, call: "Seal", args: with(version, noon),
-		to: HandedOver, fields: "ID Version Sums Stopped",
+		to: HandedOver, fields: "ID Version Sums UnrecordedFrom",
 	},
 	{
 		name: "a run has started without a folder",
@@ -242,8 +242,8 @@ var transitions = []transition{
 	},
 	{
 		name: "a state with an edit is restored",
-		from: Following, call: "Recall", args: with(uint64(0), []saved.Point{}),
-		to: Following, fields: "Recalled",
+		from: Following, call: "NoteRestored", args: with(uint64(0), []saved.Info{}),
+		to: Following, fields: "Restored",
 	},
 	{
 		name: "foreign files become the service's data",
@@ -390,11 +390,11 @@ var transitions = []transition{
 
 // before returns a state in which the transition has something to change.
 func (tr transition) before() State {
-	s := State{Phase: tr.from, Folders: []Mark{usb}, Stopped: noon.Add(-time.Hour), Moves: true, Edit: Edit{Emptied: usb.Path}, Corrupt: [][]byte{{1}}}
+	s := State{Phase: tr.from, Folders: []Mark{usb}, UnrecordedFrom: noon.Add(-time.Hour), Moves: true, Edit: Edit{Emptied: usb.Path}, Corrupt: [][]byte{{1}}}
 	s.Copy = takeover.Copy{ID: "id", Version: takeover.Version{Token: 1}, Whole: tr.from.Whole()}
 	s.Sums = tree.Sums{Outline: 5, Content: 6}
 	s.Generation = 7
-	s.Recalled = []uint64{3}
+	s.Restored = []uint64{3}
 	s.Saved = tr.call == "DoubtSaved"
 	if tr.call == "UndoEdit" {
 		s.Reason = packstore.Edited

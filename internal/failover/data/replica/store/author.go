@@ -88,10 +88,10 @@ func (s *Store) isExplained(p string) bool {
 		}
 		info, err := root.Lstat(name)
 		switch {
-		case err == nil && s.state.Stopped.IsZero():
+		case err == nil && s.state.UnrecordedFrom.IsZero():
 			return s.state.Phase == origin.Authoring && info.ModTime().After(s.state.Started.Add(-tree.ClockTick))
 		case err == nil: // tar and rsync set the date of a directory back, but not the time of its change
-			return latest(info.ModTime(), tree.ChangeTime(info)).After(s.state.Stopped)
+			return latest(info.ModTime(), tree.ChangeTime(info)).After(s.state.UnrecordedFrom)
 		case tree.IsRoot(p):
 			return false
 		}

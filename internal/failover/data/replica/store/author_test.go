@@ -115,14 +115,14 @@ func (a *author) expectNoBlame() {
 
 // kept returns the first block of a file in the newest kept state, or nil.
 func (a *author) kept(name string) []byte {
-	for _, point := range slices.Backward(a.states.Points()) {
+	for _, point := range slices.Backward(a.states.List()) {
 		if !point.Kept {
 			continue
 		}
 		past, err := a.states.OpenSnapshot(a.Context(), point.Number)
 		check(a.T, err)
 		defer past.Close()
-		if past.Index.Get("0/"+name+"/file") == nil {
+		if past.CompleteFiles.Get("0/"+name+"/file") == nil {
 			return nil
 		}
 		var block tree.Block

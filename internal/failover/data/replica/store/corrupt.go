@@ -63,7 +63,7 @@ func (s *Store) unlistWritten(found *tree.Index) (err error) {
 // hashesProveCorruption reports whether only the card can have changed a file that looks as in the stored hashes. The Store
 // itself sets dates back, and a power cut may have taken the date of the program's last write.
 func (s *Store) hashesProveCorruption() bool {
-	replayedSince := s.state.Edit.Closed && !s.hashesFit()
+	replayedSince := s.state.Edit.Final && !s.hashesFit()
 	mayBeCutOff := !s.state.Ended && s.state.Version == s.state.Version.Live()
 	return s.hashes.proven && s.state.Phase != origin.Filling && !replayedSince && !mayBeCutOff
 }

@@ -69,12 +69,12 @@ func (a *author) repair(names ...string) {
 // reasonsOf returns the reasons of the saved states in which a file is filled with b.
 func (a *author) reasonsOf(name string, b byte) map[packstore.Reason]bool {
 	reasons := map[packstore.Reason]bool{}
-	for _, point := range a.states.Points() {
+	for _, point := range a.states.List() {
 		past, err := a.states.OpenSnapshot(a.Context(), point.Number)
 		check(a.T, err)
 		var block tree.Block
 		p := "0/" + name + "/file"
-		if past.Index.Get(p) != nil && past.Read(p, 0, &block) == nil && bytes.Equal(block[:], blockOf(b)) {
+		if past.CompleteFiles.Get(p) != nil && past.Read(p, 0, &block) == nil && bytes.Equal(block[:], blockOf(b)) {
 			reasons[point.Reason] = true
 		}
 		past.Close()
@@ -110,7 +110,7 @@ func TestInterruptedFirstCopyIsNoEdit(t *testing.T) {
 			interrupt(a)
 			a.reopen()
 			a.beginFirstCopy()
-			if points := a.states.Points(); len(points) != 1 || points[0].Reason != packstore.Damaged {
+			if points := a.states.List(); len(points) != 1 || points[0].Reason != packstore.Damaged {
 				t.Errorf("the saved states are %+v", points)
 			}
 		})
@@ -173,7 +173,7 @@ func TestDamageIsNoPartOfAnEdit(t *testing.T) {
 				t.Errorf("the damage is saved as %v", reasons)
 			}
 			if !bytes.Equal(a.kept("one"), blockOf('e')) || !a.reasonsOf("one", 'e')[packstore.Edited] {
-				t.Errorf("the edit is not kept: %+v", a.states.Points())
+				t.Errorf("the edit is not kept: %+v", a.states.List())
 			}
 			if file := a.Notes().DamagedFile; file != a.folder+"/db/file" {
 				t.Errorf("the card is blamed for %q", file)
@@ -194,7 +194,7 @@ func TestEditWithItsOldDateIsKept(t *testing.T) {
 	a.repair("db", "one", "two")
 	a.expectNoBlame()
 	if !bytes.Equal(a.kept("db"), blockOf('n')) {
-		t.Errorf("the edit is not kept: %+v", a.states.Points())
+		t.Errorf("the edit is not kept: %+v", a.states.List())
 	}
 }
 
@@ -207,7 +207,7 @@ func TestEditOfADamagedFileIsKept(t *testing.T) {
 	a.edit("db")
 	a.repair("db", "one")
 	if !bytes.Equal(a.kept("db"), blockOf('e')) {
-		t.Errorf("the edit is not kept: %+v", a.states.Points())
+		t.Errorf("the edit is not kept: %+v", a.states.List())
 	}
 }
 
@@ -223,6 +223,6 @@ func TestEditWithDamagedHashesIsKeptAsDamaged(t *testing.T) {
 	a.reopen()
 	a.repair("db", "one", "two")
 	if reasons := a.reasonsOf("db", 'n'); len(reasons) != 1 || !reasons[packstore.Damaged] || !bytes.Equal(a.kept("one"), blockOf('e')) {
-		t.Errorf("the saved states are %+v", a.states.Points())
+		t.Errorf("the saved states are %+v", a.states.List())
 	}
 }

@@ -101,7 +101,7 @@ func (s *Store) fill(ops []tree.Op) error {
 
 // rescueBorrowed packs the blocks that a batch destroys.
 func (s *Store) rescueBorrowed(ops []tree.Op) error {
-	if len(s.states.BorrowedKeys()) == 0 {
+	if len(s.states.BorrowingLineages()) == 0 {
 		return nil
 	}
 	files := tree.BlockReader{Folders: s.folders}

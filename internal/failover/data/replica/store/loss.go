@@ -13,25 +13,25 @@ import (
 )
 
 // AddStart notes that the program starts on the present version, and returns the last takeovers. BecomePrimary saves that.
-func (s *Store) AddStart(token uint64) []origin.Start {
+func (s *Store) AddStart(token uint64) []origin.Takeover {
 	own := s.Copy()
 	if own.Version != own.Version.Live() { // otherwise no copy can be newer
-		start := origin.Start{ID: own.ID, Token: token, Base: own.Version, Time: own.Time, Sums: s.state.Sums}
+		start := origin.Takeover{ID: own.ID, Token: token, Base: own.Version, Time: own.Time, Sums: s.state.Sums}
 		if s.hashesFit() {
 			start.Names = sumOfNames(s.hashes.Index)
 		}
-		s.state.AddStart(start)
+		s.state.AddTakeover(start)
 	}
-	return s.state.Starts
+	return s.state.Takeovers
 }
 
 // TakeStarts takes the last takeovers from a holder. If one has left changes of this device behind, those become
 // a saved state and a Loss. The Store must be Scanned.
-func (s *Store) TakeStarts(ctx context.Context, starts []origin.Start) error {
-	if !s.state.LearnStarts(starts) {
+func (s *Store) TakeStarts(ctx context.Context, starts []origin.Takeover) error {
+	if !s.state.LearnTakeovers(starts) {
 		return nil
 	}
-	loss, lost := s.lossBy(s.state.Starts)
+	loss, lost := s.lossBy(s.state.Takeovers)
 	if !lost {
 		return s.saveState()
 	}
@@ -43,9 +43,9 @@ func (s *Store) TakeStarts(ctx context.Context, starts []origin.Start) error {
 }
 
 // lossBy compares the copy with the base of the first takeover that has followed its run.
-func (s *Store) lossBy(starts []origin.Start) (_ origin.Loss, lost bool) {
+func (s *Store) lossBy(starts []origin.Takeover) (_ origin.Loss, lost bool) {
 	own := s.Copy()
-	i := slices.IndexFunc(starts, func(start origin.Start) bool { return start.ID == own.ID && start.Token > own.Version.Token })
+	i := slices.IndexFunc(starts, func(start origin.Takeover) bool { return start.ID == own.ID && start.Token > own.Version.Token })
 	canCompare := i >= 0 && own.Whole && own.ID == s.scanned
 	hasMore := canCompare && starts[i].Base.Before(own.Version) && starts[i].Sums != s.index.Sums()
 	if !hasMore {

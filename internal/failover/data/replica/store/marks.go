@@ -35,7 +35,7 @@ func (s *Store) verifyMarks(ctx context.Context) error {
 	if !verdict.Changed {
 		return nil
 	}
-	seen.Uncovered = !s.state.SameExclude(seen.Exclude) && s.hasFormerlyExcluded(ctx)
+	seen.NewlyIncluded = !s.state.SameExclude(seen.Exclude) && s.hasFormerlyExcluded(ctx)
 	s.letGo()
 	s.state.AdoptFolders(seen)
 	if verdict.Reordered {
@@ -66,7 +66,7 @@ func (s *Store) Rebind(ctx context.Context, start Restart) error {
 		return s.folders.InPlace() // the program may have the earlier folder open
 	}
 	present, err := tree.Open(s.Layout)
-	if errors.Is(err, fs.ErrNotExist) && s.state.AllInPlace(placesOf(s.Layout.Dirs)) {
+	if errors.Is(err, fs.ErrNotExist) && s.state.AllWouldBeEmptied(placesOf(s.Layout.Dirs)) {
 		err = fmt.Errorf("%w; %w", err, ErrRemoved)
 	}
 	if err != nil {
@@ -79,8 +79,8 @@ func (s *Store) Rebind(ctx context.Context, start Restart) error {
 	}
 	for i, root := range present.Roots() {
 		if start.MayBeEmpty || s.state.OnKnownDisk(marks[i]) {
-			marks[i].Filled = true
-		} else if marks[i].Filled, err = present.FilledBefore(ctx, root, start.At); err != nil {
+			marks[i].HasFiles = true
+		} else if marks[i].HasFiles, err = present.FilledBefore(ctx, root, start.At); err != nil {
 			return err
 		}
 	}
@@ -134,7 +134,7 @@ func marksOf(folders *tree.Folders) (marks []origin.Mark, err error) {
 		// What cannot be listed is not empty. A walk reports the error where it matters.
 		mark := placeOf(dir)
 		mark.Inode = e.Stamp.Inode
-		mark.Filled = filled || err != nil
+		mark.HasFiles = filled || err != nil
 		marks = append(marks, mark)
 	}
 	return marks, nil
@@ -166,7 +166,7 @@ func (s *Store) Filled() bool {
 		}
 	}
 	marks, err := marksOf(s.folders)
-	return err != nil || slices.ContainsFunc(marks, func(m origin.Mark) bool { return m.Filled })
+	return err != nil || slices.ContainsFunc(marks, func(m origin.Mark) bool { return m.HasFiles })
 }
 
 // NoteFilled records which folders the running program has filled, so that an empty one counts as lost later.
@@ -197,7 +197,7 @@ func (s *Store) NoteFilledIn(version *tree.Index) error {
 	}
 	marks := slices.Clone(s.state.Folders)
 	for i, root := range roots {
-		marks[i].Filled = filled[root]
+		marks[i].HasFiles = filled[root]
 	}
 	return s.noteMarks(marks)
 }

@@ -135,7 +135,7 @@ func (*scene) maintain(t *testing.T, s *Store) {
 func (sc *scene) compare(t *testing.T, s *Store) {
 	if s.state.Phase == origin.Authoring { // a holder stores its hashes, by which a renamed file is found
 		check(t, s.Scan(t.Context(), s.Copy().ID))
-		for _, p := range s.states.Points() { // and tries to heal what seems to lack one
+		for _, p := range s.states.List() { // and tries to heal what seems to lack one
 			if _, err := s.states.Wanted(t.Context(), p.Number, saved.Unasked); !IsFull(err) {
 				check(t, err)
 			}
@@ -153,7 +153,7 @@ func (sc *scene) compare(t *testing.T, s *Store) {
 		}
 	}
 	listed := map[uint64]Point{}
-	for _, p := range s.states.Points() {
+	for _, p := range s.states.List() {
 		listed[p.Number] = p
 	}
 	for _, want := range sc.States {
@@ -188,7 +188,7 @@ func (want sceneState) compare(t *testing.T, s *Store) {
 		t.Errorf("state %d has the incomplete files %q, want %q", number, past.Incomplete, want.Incomplete)
 	}
 	missing := maps.Clone(want.Entries)
-	for name, e := range past.Index.All() {
+	for name, e := range past.CompleteFiles.All() {
 		quoted := strconv.Quote(name)
 		if got, err := readSceneEntry(past, name, e); err != nil || got != want.Entries[quoted] {
 			t.Errorf("state %d has %s as %+v, want %+v: %v", number, quoted, got, want.Entries[quoted], err)

@@ -61,7 +61,7 @@ func (s *Store) saveBeforeChange(ctx context.Context, reason packstore.Reason) {
 	damaged := s.states.CheckNewest()
 	if !s.states.Repeats(state) && !s.state.Phase.Author() && !s.state.Saved {
 		_ = s.savePoint(ctx, state, saved.BeforeStart)
-	} else if len(s.states.BorrowedKeys()) > 0 || damaged {
+	} else if len(s.states.BorrowingLineages()) > 0 || damaged {
 		_ = s.states.PackAhead(ctx, saved.BeforeStart)
 	}
 }
@@ -86,7 +86,7 @@ func (s *Store) preserve(ctx context.Context, affected effects, recovered []tras
 	}
 	s.chooseTrashed(affected)
 	// The size of the compressed blocks is not known in advance.
-	for need := (saved.Need{Dir: s.Dir, Bytes: takeoverBytes, Level: retention.Urgent, Pinned: s.hashes.Index}); ; need.Bytes *= 2 {
+	for need := (saved.Need{Dir: s.Dir, Bytes: takeoverBytes, Level: retention.Urgent, KeepBlocksOf: s.hashes.Index}); ; need.Bytes *= 2 {
 		err := s.saveOverwritten(ctx, state, affected)
 		if err == nil {
 			err = s.planTrash(affected, recovered)
@@ -94,16 +94,16 @@ func (s *Store) preserve(ctx context.Context, affected effects, recovered []tras
 		if !IsFull(err) || s.restoring || s.states.Migrating() {
 			return err
 		}
-		points := len(s.states.Points())
+		points := len(s.states.List())
 		missing := need.Bytes
-		if mayHelp := s.roomForPoint()+s.states.Freeable(s.Dir) > 0; mayHelp || len(s.states.BorrowedKeys()) > 0 {
+		if mayHelp := s.roomForPoint()+s.states.Freeable(s.Dir) > 0; mayHelp || len(s.states.BorrowingLineages()) > 0 {
 			var freeErr error
 			if missing, freeErr = s.states.Free(ctx, need); freeErr != nil {
 				return freeErr
 			}
 		}
 		switch {
-		case missing == 0 || len(s.states.Points()) < points:
+		case missing == 0 || len(s.states.List()) < points:
 		case s.state.Phase.Unique() && !s.state.Saved:
 			return err
 		default:
@@ -116,7 +116,7 @@ func (s *Store) preserve(ctx context.Context, affected effects, recovered []tras
 // preserveTainted saves what it can of folders that are no version. After an error a state lacks a file, and a finding says so.
 func (s *Store) preserveTainted(ctx context.Context, affected effects) {
 	s.chooseTrashed(affected)
-	for lineage := range s.states.BorrowedKeys() {
+	for lineage := range s.states.BorrowingLineages() {
 		_ = s.packOverwritten(ctx, affected, lineage)
 	}
 	_ = s.planTrash(affected, nil)
@@ -124,7 +124,7 @@ func (s *Store) preserveTainted(ctx context.Context, affected effects) {
 
 func (s *Store) saveOverwritten(ctx context.Context, state packstore.State, affected effects) error {
 	owed := s.owesPoint() && len(affected) > 0
-	lineages := s.states.BorrowedKeys()
+	lineages := s.states.BorrowingLineages()
 	if owed || s.states.HasLineage(state.Lineage) { // also a state that stands alone may have a damaged copy
 		lineages[state.Lineage] = true
 	}

@@ -103,7 +103,7 @@ func openMoved(t *testing.T, dir string) *Store {
 // savedFiles and archivedFiles return the content of each file and link, by its last name.
 func savedFiles(t *testing.T, past *saved.SnapshotReader) map[string]string {
 	files := map[string]string{}
-	for p, e := range past.Index.All() {
+	for p, e := range past.CompleteFiles.All() {
 		var content strings.Builder
 		var block tree.Block
 		for n := range tree.Blocks(e.Size) {

@@ -16,8 +16,8 @@ import (
 // becomes a saved state itself. The caller has stored an Intent, and Restore calls commit, once or twice, before
 // the device gives up any of its copy. After an error up to there, the folders and the saved state are as they were.
 func (s *Store) Restore(ctx context.Context, number uint64, id string, commit func() error) error {
-	if !s.states.HasPoint(number) {
-		return saved.ErrNoPoint
+	if !s.states.HasState(number) {
+		return saved.ErrNoState
 	}
 	err := s.restore(ctx, number, id, commit)
 	damage, met := errors.AsType[saved.DamageError](err)
@@ -88,7 +88,7 @@ func (s *Store) restore(ctx context.Context, number uint64, id string, commit fu
 	if s.Copy().ID != id || !s.Copy().Whole {
 		return errChangedOutside
 	}
-	s.state.Recall(number, s.states.Points()) // Adopt saves that
+	s.state.NoteRestored(number, s.states.List()) // Adopt saves that
 	return nil
 }
 
@@ -151,7 +151,7 @@ func (s *Store) Restorable(ctx context.Context, number uint64, role saved.Role) 
 		return nil
 	}
 	// The stored hashes are some minutes old, which will do for the room.
-	job, err := s.planRestore(ctx, reader, reader.Index, saved.BySum)
+	job, err := s.planRestore(ctx, reader, reader.CompleteFiles, saved.BySum)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // Point is a saved state of the folders.
-type Point = saved.Point
+type Point = saved.Info
 
 // Saved is the part of a Store that needs neither the folders nor any room.
 type Saved interface {

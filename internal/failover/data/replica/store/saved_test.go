@@ -29,7 +29,7 @@ func newStandby(t *testing.T) *author {
 // firstBytes returns the first byte of that file in each saved state.
 func firstBytes(t *testing.T, s Saved) (all string) {
 	t.Helper()
-	for _, p := range s.States().Points() {
+	for _, p := range s.States().List() {
 		past, err := s.States().OpenSnapshot(t.Context(), p.Number)
 		check(t, err)
 		var block tree.Block
@@ -74,7 +74,7 @@ func TestStatesNeedNothingButTheHistory(t *testing.T) {
 	s, err := OpenSaved(a.Config)
 	check(t, err)
 	defer s.Close()
-	check(t, s.States().Drop(t.Context(), s.States().Points()[1].Number))
+	check(t, s.States().Drop(t.Context(), s.States().List()[1].Number))
 	if got := firstBytes(t, s); got != "ob" {
 		t.Errorf("the points have %q", got)
 	}
@@ -83,12 +83,12 @@ func TestStatesNeedNothingButTheHistory(t *testing.T) {
 func TestDroppedPointDoesNotReturn(t *testing.T) {
 	a := newStandby(t)
 	a.follow("db", 'd')
-	dropped := a.states.Points()[3].Number
+	dropped := a.states.List()[3].Number
 	check(t, a.states.Drop(t.Context(), dropped))
 	a.reopen()
 	a.follow("db", 'e')
-	if got := firstBytes(t, a); got != "oabd" || a.states.HasPoint(dropped) {
-		t.Errorf("%+v have %q", a.states.Points(), got)
+	if got := firstBytes(t, a); got != "oabd" || a.states.HasState(dropped) {
+		t.Errorf("%+v have %q", a.states.List(), got)
 	}
 }
 
@@ -97,12 +97,12 @@ func TestReplayPacksWhatIsBorrowed(t *testing.T) {
 	a.CopyBytes = 1
 	a.reopen()
 	a.follow("db", 'd')
-	if p := a.states.Points()[3]; p.Borrowed != tree.BlockSize {
+	if p := a.states.List()[3]; p.Borrowed != tree.BlockSize {
 		t.Fatalf("the point is %+v", p)
 	}
 	a.reopen()
-	if got := firstBytes(t, a); got != "oabc" || !a.states.Points()[3].StandsAlone() {
-		t.Errorf("%+v have %q", a.states.Points(), got)
+	if got := firstBytes(t, a); got != "oabc" || !a.states.List()[3].StandsAlone() {
+		t.Errorf("%+v have %q", a.states.List(), got)
 	}
 }
 
@@ -110,7 +110,7 @@ func TestStateOfOtherFoldersIsOnlyExported(t *testing.T) {
 	a := newStandby(t)
 	a.Layout.Dirs = []string{t.TempDir(), a.folder}
 	a.reopen()
-	err := a.Restorable(t.Context(), a.states.Points()[0].Number, saved.Standby)
+	err := a.Restorable(t.Context(), a.states.List()[0].Number, saved.Standby)
 	if got := firstBytes(t, a); !strings.HasPrefix(got, "oab") || !strings.Contains(fmt.Sprint(err), "other folders") {
 		t.Errorf("the points have %q, and a restore says: %v", got, err)
 	}
@@ -170,7 +170,7 @@ func TestOlderStatesOpenWithoutAWrite(t *testing.T) {
 func TestHolderGetsAllRoomBack(t *testing.T) {
 	a := newStandby(t)
 	a.start()
-	for _, p := range a.states.Points() {
+	for _, p := range a.states.List() {
 		check(t, a.states.Drop(t.Context(), p.Number))
 	}
 	check(t, a.states.Maintain(t.Context()))
@@ -184,10 +184,10 @@ func TestChangingFileOfAnOlderPointIsPacked(t *testing.T) {
 	sc := unpackScene(t, lab.FourthRelease, "gap", t.TempDir())
 	sc.config.CopyBytes = 1
 	sc.visit(t, func(t *testing.T, s *Store) {
-		before, err := s.states.Wanted(t.Context(), s.states.Points()[len(s.states.Points())-1].Number, saved.Asked)
+		before, err := s.states.Wanted(t.Context(), s.states.List()[len(s.states.List())-1].Number, saved.Asked)
 		check(t, err)
 		check(t, os.WriteFile(s.Folders().Abs(string(before.Blocks[0].Path)), nil, 0o600))
-		if after, err := s.states.Wanted(t.Context(), s.states.Points()[len(s.states.Points())-1].Number, saved.Asked); len(after.Blocks) != len(before.Blocks) {
+		if after, err := s.states.Wanted(t.Context(), s.states.List()[len(s.states.List())-1].Number, saved.Asked); len(after.Blocks) != len(before.Blocks) {
 			t.Errorf("%d blocks are wanted instead of %d: %v", len(after.Blocks), len(before.Blocks), err)
 		}
 	})
@@ -211,12 +211,12 @@ func TestContentOfAnOldPointGetsANewOne(t *testing.T) {
 
 func TestUniqueContentIsSavedAgainAfterADrop(t *testing.T) {
 	a := newStandby(t)
-	first := a.states.Points()[0].Number
+	first := a.states.List()[0].Number
 	if err := a.Restore(t.Context(), first, authoredID+".1", func() error { return os.ErrDeadlineExceeded }); err == nil {
 		t.Fatal("the restore has ignored its commit")
 	}
 	check(t, a.emptyJournal())
-	check(t, a.states.Drop(t.Context(), a.states.Points()[3].Number))
+	check(t, a.states.Drop(t.Context(), a.states.List()[3].Number))
 	check(t, a.Restore(t.Context(), first, authoredID+".2", func() error { return nil }))
 	if got := firstBytes(t, a); got != "oabc" {
 		t.Errorf("the points have %q", got)

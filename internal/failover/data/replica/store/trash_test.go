@@ -111,10 +111,10 @@ func TestTrashEndsWithItsLastPoint(t *testing.T) {
 	a := newAlbum(t, card+"/data", card+"/private", 1)
 	before := a.removePhotos()
 	a.follow("db", 'b')
-	for _, p := range a.states.Points() {
+	for _, p := range a.states.List() {
 		check(t, a.states.Maintain(t.Context()))
 		if files, _ := os.ReadDir(a.Dir + "/trash"); (len(files) == len(a.photos)) != (p.Number <= before) {
-			t.Errorf("with the points %+v, the trash has %d files", a.states.Points(), len(files))
+			t.Errorf("with the points %+v, the trash has %d files", a.states.List(), len(files))
 		}
 		check(t, a.states.Drop(t.Context(), p.Number))
 	}
@@ -188,7 +188,7 @@ func TestListNoticesALostTrash(t *testing.T) {
 	for range 2 {
 		check(t, a.states.Maintain(t.Context()))
 	}
-	if p := a.states.Points()[0]; p.Lacks == "" {
+	if p := a.states.List()[0]; p.Lacks == "" {
 		t.Errorf("the point is %+v", p)
 	}
 }

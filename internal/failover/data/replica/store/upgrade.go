@@ -38,7 +38,7 @@ func (s *Store) anchorChain(ctx context.Context) error {
 			return err
 		}
 	}
-	s.state.CloseChain(s.states.HasPoint)
+	s.state.CloseChain(s.states.HasState)
 	return s.saveState()
 }
 

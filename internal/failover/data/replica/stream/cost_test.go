@@ -91,7 +91,7 @@ func TestRenameCostsNoContent(t *testing.T) {
 				p.send()
 			})
 			p.expect(describe(t, p.from))
-			check(t, p.store.Restore(t.Context(), p.store.States().Points()[0].Number, "restored", committed))
+			check(t, p.store.Restore(t.Context(), p.store.States().List()[0].Number, "restored", committed))
 			p.expect(before)
 		})
 	}
@@ -110,7 +110,7 @@ func TestBorrowedFileFollowsARename(t *testing.T) {
 	p.sender.Offer.Run = takeover.Version{}.Next(8)
 	p.sh("echo again >other/small")
 	p.cheap("the first replay", p.send)
-	check(t, p.store.Restore(t.Context(), p.store.States().Points()[0].Number, "restored", committed))
+	check(t, p.store.Restore(t.Context(), p.store.States().List()[0].Number, "restored", committed))
 	p.expect(first)
 }
 
@@ -400,7 +400,7 @@ func TestFirstCopyIsPackedWithoutARead(t *testing.T) {
 	}
 	check(t, writeAt(p.from+"/big", 0, noise(2, largeFile)))
 	p.converge()
-	check(t, p.store.Restore(t.Context(), p.store.States().Points()[0].Number, "restored", committed))
+	check(t, p.store.Restore(t.Context(), p.store.States().List()[0].Number, "restored", committed))
 	p.expect(first)
 }
 

@@ -39,7 +39,7 @@ func TestOwnFilesInAnAddedFolderAreKept(t *testing.T) {
 		p.converge()
 
 		if describe(t, ours) != describe(t, theirs) || p.keepsOwnData() != (c.files != nil) {
-			t.Errorf("%s has\n%sand the saved states %+v", what, describe(t, ours), p.store.States().Points())
+			t.Errorf("%s has\n%sand the saved states %+v", what, describe(t, ours), p.store.States().List())
 		}
 	}
 }
@@ -64,11 +64,11 @@ func TestOwnFilesAreKeptWhenTheirExclusionEnds(t *testing.T) {
 		p.converge()
 
 		if describe(t, p.to) != describe(t, p.from) || p.keepsOwnData() != (files != nil) {
-			t.Errorf("with %q, the standby has\n%sand the saved states %+v", files, describe(t, p.to), p.store.States().Points())
+			t.Errorf("with %q, the standby has\n%sand the saved states %+v", files, describe(t, p.to), p.store.States().List())
 		}
 	}
 }
 
 func (p *pair) keepsOwnData() bool {
-	return slices.ContainsFunc(p.store.States().Points(), func(point store.Point) bool { return point.Kept && point.Reason == packstore.OwnData })
+	return slices.ContainsFunc(p.store.States().List(), func(point store.Point) bool { return point.Kept && point.Reason == packstore.OwnData })
 }

@@ -62,14 +62,14 @@ func TestLookAtStandbyIsNoEdit(t *testing.T) {
 
 	// The traces neither disturb the restore points, nor outlast their database.
 	p.connect()
-	past, err := p.store.States().OpenSnapshot(t.Context(), p.store.States().Points()[0].Number)
+	past, err := p.store.States().OpenSnapshot(t.Context(), p.store.States().List()[0].Number)
 	check(t, err)
 	past.Close()
 	check(t, os.Remove(p.from+"/db"))
 	p.converge()
 	p.converge()
-	if slices.ContainsFunc(p.store.States().Points(), func(point store.Point) bool { return point.Kept }) {
-		t.Errorf("the look is kept as an edit: %+v", p.store.States().Points())
+	if slices.ContainsFunc(p.store.States().List(), func(point store.Point) bool { return point.Kept }) {
+		t.Errorf("the look is kept as an edit: %+v", p.store.States().List())
 	}
 }
 
@@ -138,7 +138,7 @@ func TestRestoreWithoutCommitChangesNothing(t *testing.T) {
 	p := withJournal(t)
 	present := describe(t, p.from)
 	p.expect(present)
-	point := p.store.States().Points()[0].Number
+	point := p.store.States().List()[0].Number
 	check(t, p.store.RecordIntent(origin.Intent{ID: dataID + ".restored", OldID: dataID, Point: point}))
 	errNoQuorum := errors.New("no quorum")
 	if err := p.store.Restore(t.Context(), point, dataID+".restored", func() error { return errNoQuorum }); !errors.Is(err, errNoQuorum) {

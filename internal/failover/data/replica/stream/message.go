@@ -56,7 +56,7 @@ type Offer struct {
 	Shape string           `json:"shape"`
 	Used  int64            `json:"used"`
 	// Starts has the last takeovers, oldest first.
-	Starts []origin.Start `json:"starts,omitempty"`
+	Starts []origin.Takeover `json:"starts,omitempty"`
 }
 
 type request struct {

@@ -93,7 +93,7 @@ func TestStandbyOfReleaseOpensWhole(t *testing.T) {
 	p.expectCopy(r.Standby)
 	p.expect(r.Versions[2])
 
-	points := p.store.States().Points()
+	points := p.store.States().List()
 	first := slices.IndexFunc(points, func(point store.Point) bool { return !point.Kept })
 	if first < 0 {
 		t.Fatalf("the restore points are %+v", points)

@@ -60,7 +60,7 @@ func TestRandomChanges(t *testing.T) {
 				}
 			}
 			p.converge()
-			points := p.store.States().Points()[1:]
+			points := p.store.States().List()[1:]
 			point := points[r.IntN(len(points))]
 			check(t, p.store.Restore(t.Context(), point.Number, "restored", committed))
 			p.expect(history[point.Time.UnixNano()])
@@ -93,7 +93,7 @@ func TestFirstCopyResumesAndFollowsAWriter(t *testing.T) {
 	}
 	p.onCall = func() error { return nil }
 	p.converge()
-	if kept := len(p.store.States().Points()); p.sent > size*21/20 || kept > 0 {
+	if kept := len(p.store.States().List()); p.sent > size*21/20 || kept > 0 {
 		t.Errorf("%d bytes were sent for %d, and %d states saved", p.sent, size, kept)
 	}
 }
@@ -101,14 +101,14 @@ func TestFirstCopyResumesAndFollowsAWriter(t *testing.T) {
 // saved returns the content of the matching files in all states that were saved for a reason.
 func (p *pair) saved(reason packstore.Reason, pattern string) string {
 	var all []byte
-	for _, point := range p.store.States().Points() {
+	for _, point := range p.store.States().List() {
 		if point.Reason != reason {
 			continue
 		}
 		past, err := p.store.States().OpenSnapshot(p.Context(), point.Number)
 		check(p, err)
-		for _, name := range past.Index.SortedPaths() {
-			size := past.Index.Get(name).Size
+		for _, name := range past.CompleteFiles.SortedPaths() {
+			size := past.CompleteFiles.Get(name).Size
 			for n := range tree.Blocks(size) {
 				var block tree.Block
 				if matches, _ := filepath.Match("0/"+pattern, name); matches {

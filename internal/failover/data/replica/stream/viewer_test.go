@@ -107,7 +107,7 @@ func TestRestoreUnderAViewerIsRefusedInAdvance(t *testing.T) {
 	p.converge()
 	sql(t, p.from+"/db", "insert into t values(1)")
 	p.converge()
-	points := p.store.States().Points()
+	points := p.store.States().List()
 	number := points[len(points)-1].Number
 	check(t, p.store.Restorable(t.Context(), number, saved.Standby))
 	defer view(t, p.to+"/db", "select count(*) from t;")()
@@ -115,7 +115,7 @@ func TestRestoreUnderAViewerIsRefusedInAdvance(t *testing.T) {
 		t.Error("the program would be stopped in vain")
 	}
 	err := p.store.Restore(t.Context(), number, p.store.Copy().ID+".1", func() error { return nil })
-	if after := p.store.States().Points(); err == nil || len(after) != len(points) {
+	if after := p.store.States().List(); err == nil || len(after) != len(points) {
 		t.Errorf("the restore says %v, and leaves the states %+v", err, after)
 	}
 }

@@ -31,8 +31,8 @@ type Cleaning struct {
 	// Goal is the size to reach. Above it, a pack is rewritten if more than an eighth of it is unused. Otherwise more
 	// than half must be.
 	Goal int64
-	// Urgent lifts the limit of rewriteBytes, and also frees the blocks that only a lost piece may name.
-	Urgent bool
+	// Unlimited lifts the limit of rewriteBytes, and also frees the blocks that only a lost piece may name.
+	Unlimited bool
 }
 
 // Cleaned is the result of Clean.
@@ -93,7 +93,7 @@ func (ps *Store) Clean(ctx context.Context, c Cleaning) (result Cleaned, err err
 	if err := smallfile.SyncDir(ps.dir); err != nil {
 		return result, err
 	}
-	if err := ps.salvage(); err != nil && !c.Urgent {
+	if err := ps.salvage(); err != nil && !c.Unlimited {
 		return result, fmt.Errorf("salvage a damaged pack: %w", err)
 	}
 	used := &liveSet{catalog: ps.catalog, live: map[blobID]bool{}, bytes: map[uint32]int64{}}
@@ -112,7 +112,7 @@ func (ps *Store) Clean(ctx context.Context, c Cleaning) (result Cleaned, err err
 		return result, err
 	}
 	// Another device may bring the lost piece back, so the blobs that it names must stay.
-	if used.partial && !c.Urgent {
+	if used.partial && !c.Unlimited {
 		return Cleaned{Kept: result.Kept}, nil
 	}
 	defer ps.forgetRemoved()
@@ -129,7 +129,7 @@ func (ps *Store) Clean(ctx context.Context, c Cleaning) (result Cleaned, err err
 			continue
 		}
 		// The copying may have met damage, whose remains must be saved before the pack goes.
-		if err := ps.salvage(); err != nil && !c.Urgent {
+		if err := ps.salvage(); err != nil && !c.Unlimited {
 			return result, fmt.Errorf("salvage a damaged pack: %w", err)
 		}
 		if err := ps.removePacks(done); err != nil {
@@ -142,7 +142,8 @@ func (ps *Store) Clean(ctx context.Context, c Cleaning) (result Cleaned, err err
 
 // markStates marks the blobs of the states, and returns the bytes that each state has added. It reads a piece that
 // states share only once. So the states that may not borrow go first, or a state that borrows would leave their blocks
-// unmarked. Within each of the two groups, the newest state goes first.
+// unmarked. Within each of the two groups, the newest state goes first, so that a shared blob counts for the last state
+// that needs it.
 func (ps *Store) markStates(ctx context.Context, used *liveSet, states []State, lender Lender) (map[uint64]int64, error) {
 	rank := func(s State) int { return slices.Index([]bool{!s.mayBorrow(), true}, true) }
 	slices.SortFunc(states, func(a, b State) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(b.Number, a.Number)) })
@@ -214,11 +215,11 @@ func (ps *Store) chooseVictims(used *liveSet, c Cleaning) (victims []uint32, mor
 	for _, pack := range packs {
 		needed := damaged[pack] || (size > c.Goal && liveShare(pack) < 7.0/8)
 		worthIt := liveShare(pack) < 0.5 || (small > maxSmallPacks && ps.packs[pack] < smallPackBytes)
-		if (needed && c.Urgent) || ((needed || worthIt) && copied < rewriteBytes) {
+		if (needed && c.Unlimited) || ((needed || worthIt) && copied < rewriteBytes) {
 			victims = append(victims, pack)
 			copied += used.bytes[pack]
 			size -= ps.packs[pack] - used.bytes[pack]
-		} else if !c.Urgent && (needed || worthIt) {
+		} else if !c.Unlimited && (needed || worthIt) {
 			more = true
 		}
 	}

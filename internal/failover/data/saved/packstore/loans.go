@@ -21,8 +21,9 @@ const maxCandidates = 8
 type loan struct {
 	// name is the file of the folders that has them, or "" for the file at the same path.
 	name string
-	// Each file in whole has all the blocks of its range that are needed. The candidates may have some needed blocks.
-	whole, candidates []trash.File
+	// Each file in verified has all the blocks of its range that are needed. The candidates may have some needed
+	// blocks.
+	verified, candidates []trash.File
 }
 
 func (s *Snapshot) loanOf(p string) loan { return *cmp.Or(s.loans[p], &loan{}) }
@@ -36,10 +37,10 @@ func (s *Snapshot) SearchTrash(ctx context.Context, paths []string) {
 	s.nominateByContent(ctx, paths, s.samples)
 }
 
-// samples returns the first block of a file, and a block of its second half. The second number is a power of two, so
-// that few numbers serve all files, and each file of the trash is read at only few places.
+// samples returns two blocks by which a file can be recognised: its first block, and the last block whose number is a
+// power of two. Each file of the trash is read at all numbers that any sample has, so those numbers must be few.
 func (s *Snapshot) samples(p string) (some []wantedBlock) {
-	e := s.List.Get(p)
+	e := s.AllFiles.Get(p)
 	for _, n := range []int64{0, 1 << bits.Len64(uint64(tree.Blocks(e.Size)-1)) / 2} {
 		if hash := e.Hashes.At(n); hash != tree.Zero {
 			some = append(some, wantedBlock{n, e.Size, hash})
@@ -51,15 +52,15 @@ func (s *Snapshot) samples(p string) (some []wantedBlock) {
 // Trashed returns the files of the trash that may have blocks of a file, the best ones first.
 func (s *Snapshot) Trashed(p string) []trash.File {
 	l := s.loanOf(p)
-	return slices.Concat(l.whole, l.candidates)
+	return slices.Concat(l.verified, l.candidates)
 }
 
 // DamagedTrash returns the file of the trash that should have had a block which Read has missed. If that file still
 // exists and has the right sum in its name, the card has damaged it.
 func (s *Snapshot) DamagedTrash(p string, n int64) (_ trash.File, damaged bool) {
-	e := s.List.Get(p)
+	e := s.AllFiles.Get(p)
 	var block tree.Block
-	for _, f := range s.loanOf(p).whole {
+	for _, f := range s.loanOf(p).verified {
 		if f.Sum == e.Hashes.Sum() && s.trash.Read(f, n, e.Size, &block) == nil {
 			return f, true
 		}
@@ -70,7 +71,7 @@ func (s *Snapshot) DamagedTrash(p string, n int64) (_ trash.File, damaged bool) 
 func (s *Snapshot) borrow(p string, want wantedBlock, b *tree.Block) bool {
 	l := s.loanOf(p)
 	has := func(f trash.File) bool { return s.fromTrash(f, want, b) }
-	if slices.ContainsFunc(l.whole, has) {
+	if slices.ContainsFunc(l.verified, has) {
 		return true
 	}
 	return s.fromFolders(cmp.Or(l.name, p), want, b) || slices.ContainsFunc(l.candidates, has)
@@ -79,8 +80,8 @@ func (s *Snapshot) borrow(p string, want wantedBlock, b *tree.Block) bool {
 // needs returns the blocks of a file that are neither stored nor found in the trash.
 func (s *Snapshot) needs(p string) iter.Seq[wantedBlock] {
 	return func(yield func(wantedBlock) bool) {
-		e := s.List.Get(p)
-		found := s.loanOf(p).whole
+		e := s.AllFiles.Get(p)
+		found := s.loanOf(p).verified
 		for n, hash := range e.Blocks() {
 			if s.Stored(hash) || slices.ContainsFunc(found, func(f trash.File) bool { return f.Covers(n) }) {
 				continue
@@ -127,7 +128,7 @@ func (s *Snapshot) folderLends(ctx context.Context, p, name string) bool {
 // trashLends reports whether p needs blocks in the range of a file of the trash, and finds all of them there. It reads
 // the blocks unless the sum in the file's name vouches for them.
 func (s *Snapshot) trashLends(ctx context.Context, p string, f trash.File) (lends bool) {
-	vouched := f.Sum == s.List.Get(p).Hashes.Sum() && !s.packs.store.mustRead[p]
+	vouched := f.Sum == s.AllFiles.Get(p).Hashes.Sum() && !s.packs.store.mustRead[p]
 	var block tree.Block
 	for want := range s.needs(p) {
 		switch {
@@ -161,7 +162,7 @@ func (s *Snapshot) findLoans(ctx context.Context, unlocated []string) []string {
 
 // nominate adds a candidate, and reports whether that candidate is new.
 func (l *loan) nominate(f trash.File) bool {
-	if slices.Contains(l.whole, f) || slices.Contains(l.candidates, f) {
+	if slices.Contains(l.verified, f) || slices.Contains(l.candidates, f) {
 		return false
 	}
 	l.candidates = append(l.candidates, f)
@@ -173,7 +174,7 @@ func (s *Snapshot) nominateByName(unlocated []string) {
 	marked := map[uint64][]trash.File{}
 	for _, p := range unlocated {
 		s.loans[p] = new(loan)
-		marked[s.List.Get(p).Hashes.Sum()] = nil
+		marked[s.AllFiles.Get(p).Hashes.Sum()] = nil
 		marked[tree.HashText(p)] = nil
 	}
 	for _, f := range s.lender.Trash.Files() {
@@ -185,7 +186,7 @@ func (s *Snapshot) nominateByName(unlocated []string) {
 		}
 	}
 	for _, p := range unlocated {
-		for _, f := range slices.Concat(marked[s.List.Get(p).Hashes.Sum()], marked[tree.HashText(p)]) {
+		for _, f := range slices.Concat(marked[s.AllFiles.Get(p).Hashes.Sum()], marked[tree.HashText(p)]) {
 			s.loans[p].nominate(f)
 		}
 	}
@@ -225,7 +226,7 @@ func (s *Snapshot) unmatchedTrash() (files []trash.File) {
 	}
 	sums := map[uint64]bool{}
 	for p := range s.loans {
-		sums[s.List.Get(p).Hashes.Sum()] = true
+		sums[s.AllFiles.Get(p).Hashes.Sum()] = true
 	}
 	for _, f := range s.lender.Trash.Files() {
 		if f.Point >= s.Number && !sums[f.Sum] {
@@ -241,9 +242,9 @@ func (s *Snapshot) tryCandidates(ctx context.Context, p string) bool {
 	for {
 		i := slices.IndexFunc(l.candidates, func(f trash.File) bool { return s.trashLends(ctx, p, f) })
 		if i < 0 {
-			return len(l.whole) > 0 && s.folderLends(ctx, p, p)
+			return len(l.verified) > 0 && s.folderLends(ctx, p, p)
 		}
-		l.whole = append(l.whole, l.candidates[i])
+		l.verified = append(l.verified, l.candidates[i])
 		l.candidates = slices.Delete(l.candidates, i, i+1)
 	}
 }
@@ -259,7 +260,7 @@ func (s *Snapshot) findRenamed(ctx context.Context, unlocated []string) []string
 	marks := map[string][]uint64{}
 	candidates := map[uint64][]string{}
 	for _, p := range unlocated {
-		e := s.List.Get(p)
+		e := s.AllFiles.Get(p)
 		marks[p] = []uint64{e.Hashes.Sum(), outline(e)}
 		for _, want := range s.outerNeeds(p) {
 			marks[p] = append(marks[p], want.hash)

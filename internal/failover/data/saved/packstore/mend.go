@@ -48,7 +48,7 @@ func (ps *Store) readMended(ctx context.Context, state State, lender Lender) (*S
 	_ = ps.salvage()
 	// The state is meant to stand alone, so the blocks that it has lost are packed again from the lenders.
 	if !state.mayBorrow() {
-		_ = s.PackBorrowed(ctx, s.List.SortedPaths())
+		_ = s.PackBorrowed(ctx, s.AllFiles.SortedPaths())
 		s.Close()
 	}
 	if ps.lastPack == before {
@@ -62,7 +62,7 @@ func (s *Snapshot) PackBorrowed(ctx context.Context, paths []string) error {
 	ps := s.packs.store
 	var block tree.Block
 	for _, p := range paths {
-		e := s.List.Get(p)
+		e := s.AllFiles.Get(p)
 		for n, hash := range e.Blocks() {
 			if err := ctx.Err(); err != nil {
 				return err

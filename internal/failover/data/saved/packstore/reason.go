@@ -27,7 +27,7 @@ const (
 	// OwnData is like Initial, but the content was more than the service had, belonged to an earlier service, or was
 	// not replicated until now.
 	OwnData Reason = "own"
-	// Edited means that somebody changed the files of a standby.
+	// Edited means that somebody changed the files while the program was not running on them.
 	Edited Reason = "edited"
 	// Suspect means that the holder lost or changed these files, perhaps through damage.
 	Suspect Reason = "suspect"

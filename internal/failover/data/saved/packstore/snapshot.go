@@ -25,11 +25,11 @@ var ErrMissingBlock = errors.New("a block of the saved state is missing")
 // Snapshot reads a saved state. The caller must close it.
 type Snapshot struct {
 	State
-	// List has all files of the state, and Index only those that have all their blocks.
-	List, Index *tree.Index
-	// Incomplete has the sorted paths of the files that lack blocks. They are in List, but not in Index.
+	// AllFiles has all files of the state, and Index only those that have all their blocks.
+	AllFiles, CompleteFiles *tree.Index
+	// Incomplete has the sorted paths of the files that lack blocks. They are in AllFiles, but not in CompleteFiles.
 	Incomplete []string
-	// LostPieces has the hashes of the pieces that List lacks.
+	// LostPieces has the hashes of the pieces that AllFiles lacks.
 	LostPieces []uint64
 	// NewlyIncomplete means that the state was not known to lack anything before this read.
 	NewlyIncomplete bool
@@ -91,7 +91,7 @@ func (ps *Store) Resolve(ctx context.Context, state State, index *tree.Index, le
 	// Only durable blocks may count. Unflushed blocks belong to an import, which notices if they are lost.
 	_ = ps.Flush()
 	s := &Snapshot{
-		State: state, List: index, Index: index.Clone(), loans: map[string]*loan{},
+		State: state, AllFiles: index, CompleteFiles: index.Clone(), loans: map[string]*loan{},
 		packs: ps.newReader(state.Lineage), borrower: newBorrower(lender, state.Lineage),
 	}
 	defer s.Close()
@@ -120,7 +120,7 @@ func (ps *Store) Resolve(ctx context.Context, state State, index *tree.Index, le
 	s.Incomplete = s.findLoans(ctx, unlocated)
 	slices.Sort(s.Incomplete)
 	for _, p := range s.Incomplete {
-		s.Index.Set(p, nil)
+		s.CompleteFiles.Set(p, nil)
 	}
 	if len(s.Incomplete) > 0 {
 		name := []rune(s.Abs(s.Incomplete[0]))
@@ -147,7 +147,7 @@ func (s *Snapshot) Lacking(limit int) (names []string) {
 
 // Read fills b with block n of a file.
 func (s *Snapshot) Read(p string, n int64, b *tree.Block) error {
-	e := s.List.Get(p)
+	e := s.AllFiles.Get(p)
 	want := wantedBlock{n, e.Size, e.Hashes.At(n)}
 	data, err := s.packs.get(want.hash)
 	if err != nil {
@@ -161,7 +161,7 @@ func (s *Snapshot) Read(p string, n int64, b *tree.Block) error {
 		return nil
 	}
 	// The file had seemed complete, so a lender's hashes were wrong.
-	if s.Index.Get(p) != nil {
+	if s.CompleteFiles.Get(p) != nil {
 		s.packs.store.mustRead[p] = true
 	}
 	return fmt.Errorf("%s: %w", s.Abs(p), ErrMissingBlock)

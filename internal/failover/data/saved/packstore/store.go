@@ -64,7 +64,7 @@ type State struct {
 	Lineage string   `json:"lineage"`
 	Folders []string `json:"folders"`
 
-	// Save sets the fields from here on.
+	// Save sets the fields from here on, as well as Size and Borrowed.
 	Sums tree.Sums `json:"sums"`
 	// Root is the hash of the top piece of the state's list.
 	Root uint64 `json:"root"`

@@ -86,10 +86,10 @@ func (s *shelf) read(number uint64) (whole []string) {
 	}
 	s.check(err)
 	defer snapshot.Close()
-	for _, p := range snapshot.Index.SortedPaths() {
+	for _, p := range snapshot.CompleteFiles.SortedPaths() {
 		var got []byte
 		var block tree.Block
-		size := snapshot.Index.Get(p).Size
+		size := snapshot.CompleteFiles.Get(p).Size
 		for n := int64(0); n < tree.Blocks(size) && snapshot.Read(p, n, &block) == nil; n++ {
 			got = append(got, block.Within(n, size)...)
 		}
