@@ -42,7 +42,8 @@ func (m *Machine) mayOutlastTenure() bool {
 
 func (m *Machine) pauseEnd() raft.Time { return m.holding.tenure.GuardAt() + MaxPause }
 
-// fenceAtLeaseEnd fences the program at the end of its lease. It freezes the program if that is allowed, and otherwise kills it.
+// fenceAtLeaseEnd fences the program at the end of its lease. It freezes the program if that is allowed, and otherwise
+// kills it.
 func (m *Machine) fenceAtLeaseEnd() {
 	if !m.holding.freeze.allowed {
 		m.kill()

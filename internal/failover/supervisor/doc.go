@@ -9,10 +9,11 @@
 //
 // # Goroutines
 //
-// The main loop (supervisor.go) owns the plan, which says whether this device competes for the lock. It starts and stops
-// the runner. Its tasks follow the definition, inspect the device, watch the resources and keep the guard alive, and
-// they wake it. The reconciler (reconciler.go) owns the memory of the parts. It looks, calls reconcile.Decide, stores the result,
-// and runs each action beside itself. Each run of the service has a goroutine that starts, watches and stops the resources.
+// The main loop (supervisor.go) owns the plan, which says whether this device competes for the lock. It starts and
+// stops the runner. Its tasks follow the definition, inspect the device, watch the resources and keep the guard alive,
+// and they wake it. The reconciler (reconciler.go) owns the memory of the parts. It looks, calls reconcile.Decide,
+// stores the result, and runs each action beside itself. Each run of the service has a goroutine that starts, watches
+// and stops the resources.
 //
 // # Where things are
 //

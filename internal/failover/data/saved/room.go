@@ -29,7 +29,8 @@ func (st *States) limitsWith(free int64) retention.Limits {
 	return limits
 }
 
-// keepWithinShare keeps the restore points within their share of the room. It also frees the room of unused blocks once a day.
+// keepWithinShare keeps the restore points within their share of the room. It also frees the room of unused blocks once
+// a day.
 func (st *States) keepWithinShare(ctx context.Context) error {
 	// The blocks of an import are about to be a kept state, so they must not push points out.
 	grown := st.upkeep.grown && st.importing == nil

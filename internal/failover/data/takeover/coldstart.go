@@ -16,6 +16,8 @@ const (
 	joinsWithin = 2 * time.Second
 )
 
+// ColdStart has the facts that tell a start of the whole cluster from the failure of a holder.
+//
 // The cluster does not store who last held a free lock. But the last holder is in the current set, and knows that it
 // was the holder. So if no device that answers is the last holder, one of the silent devices is.
 type ColdStart struct {
