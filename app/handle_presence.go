@@ -63,9 +63,9 @@ func (s *Server) newestValue(key string, known []byte, asOf uint64, began raft.I
 }
 
 // lastPut returns the value of the newest put of a key after an index. If the History has no such put, the result is
-// the argument otherwise.
-func (h *History) lastPut(key string, after uint64, otherwise []byte) []byte {
-	value := otherwise
+// fallback.
+func (h *History) lastPut(key string, after uint64, fallback []byte) []byte {
+	value := fallback
 	for end := h.newest(); after < end; {
 		b, err := h.read(after + 1)
 		if err != nil {

@@ -196,8 +196,8 @@ func (a *objectAPI) changeExisting(ctx context.Context, req *request, command []
 
 func anyAge(object.Object) bool { return true }
 
-// find returns an object. It asks the leader first if this device lacks the object, or if recent rejects the local
-// copy.
+// find returns an object. It asks the leader first if this device lacks the object, or if the function recent returns
+// false for the local copy.
 func (a *objectAPI) find(ctx context.Context, name string, recent func(object.Object) bool) (object.Object, error) {
 	if o, ok, _ := a.Objects.State.Get(name); ok && recent(o) {
 		return o, nil

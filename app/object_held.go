@@ -13,7 +13,8 @@ import (
 // program ends, and stores the state. So edited code does not have to replay those commands. In place of a large state
 // the program may hand over a seal, which is a checksum with which a replay can check its outcome.
 const (
-	// holdTime is how long a state waits at least, so that the commands of one action share a checkpoint.
+	// holdTime is how long the state of a running program usually waits at least, so that the commands of one action
+	// share a checkpoint.
 	holdTime = time.Second
 	// holdPace is the time between two checkpoints of a running program, for each started page of the state. It bounds
 	// the wear to about 100 MB a day.
@@ -226,8 +227,8 @@ func (h *heldStates) next(now time.Time) (first heldKey, due time.Time, found bo
 }
 
 // postpone delays the state of a running program by another pace, and reports whether it did. It does so if another
-// device has meanwhile stored some of the waiting outcomes, namely those up to the number stored. So the programs of
-// all devices together wear the cards no more than one program does.
+// device has meanwhile stored some of the waiting outcomes. The argument stored is the number of the newest command
+// whose outcome the cluster has. So the programs of all devices together wear the cards no more than one program does.
 func (h *heldStates) postpone(key heldKey, stored uint64, now time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

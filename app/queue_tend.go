@@ -83,7 +83,7 @@ func (q *queueAPI) hearWorker(token, applied raft.Index) {
 // reportParting tells the cluster which jobs a worker has begun, before the worker releases its lock.
 func (q *queueAPI) reportParting(ctx context.Context, token raft.Index) {
 	if q.Queues != nil {
-		// If the report fails, the job only gets one more attempt.
+		// If the report fails, the only harm is that this attempt does not count against the job.
 		_ = q.proposeOwn(ctx, q.workers.Parting(token))
 	}
 }
@@ -95,8 +95,8 @@ func (q *queueAPI) tend(ctx context.Context) {
 		now := q.Node.ClusterTime()
 		commands, nextReport, changed := q.workers.Reports(now)
 		overdue, nextDue := q.Queues.Overdue(max(now, advanceLag) - advanceLag)
-		// Only the leader has a contact of 0. It alone proposes the overdue changes, or every device would write each
-		// of them.
+		// The overdue changes are left to the leader, or every device would write each of them. The leader always has a
+		// contact of 0. A follower has it only in the millisecond of a message, and a second Advance does no harm.
 		if ago, heard := q.Node.LeaderContact(); heard && ago == 0 {
 			commands = append(commands, overdue...)
 		}

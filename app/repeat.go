@@ -11,7 +11,7 @@ import (
 // pieceRetry is the wait before a refused command is proposed again.
 const pieceRetry = 100 * time.Millisecond
 
-// repeat calls propose until it succeeds, again rejects its error, or ctx ends.
+// repeat calls propose until it succeeds, until the function again returns false for its error, or until ctx ends.
 func repeat(ctx context.Context, again func(error) bool, propose func() (envelope.Result, error)) (envelope.Result, error) {
 	for {
 		applied, err := propose()

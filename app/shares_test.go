@@ -105,7 +105,7 @@ var sharedResources = map[string]sharedResource{
 	"locks":    {lock.MaxLocks, api.CodeStateFull, takeByPath("POST", "/v1/locks/%s-%d/acquire?priority=high")},
 	"objects":  {object.MaxObjects, api.CodeStateFull, takeByPath("PUT", "/v1/objects/%s-%d")},
 	"queues":   {queue.MaxQueues, api.CodeQueueFull, takeByPath("POST", "/v1/queues/%s-%d/put")},
-	// One queue may take half of the shared state, which is 8 MiB, or 139 jobs of 60,000 bytes.
+	// One queue may take 8 MiB, which is half of the shared state, or 139 jobs of 60,000 bytes.
 	"bytes": {139, api.CodeQueueFull, func(s *socket, user string, i int) (got answer) {
 		for size := 60_000; size > 0 && got.status != 200; size /= 8 {
 			got = s.call("POST", "/v1/queues/"+user+"-0/put", strings.Repeat("x", size))

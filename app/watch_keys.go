@@ -128,8 +128,8 @@ func (w *keyWatcher) begin(ctx context.Context, confirmed bool) error {
 		w.view = view
 	}
 	w.cluster = withView(cluster, w.view)
-	// Clients may read the id of an event as a number. So the id names the cluster only if the client asks for more, or
-	// if an index has had two meanings.
+	// Clients may read the id of an event as a number. So the id names the cluster only with progress=true, for a watch
+	// with a view, or after a recovery, when an index may have two meanings.
 	if cluster != "" && (w.progress || w.view != "" || wasRecovered(cluster)) {
 		w.idSuffix = idSeparator + w.cluster
 	}

@@ -106,8 +106,8 @@ func (c *Comms) sealBurst(b *batch, to raft.NodeID, targets []netip.AddrPort) {
 		}
 		packet := b.sealed[start:]
 		var singly []netip.AddrPort
-		// There is no session yet. The sealer holds the piece back, and this packet starts the session, so it cannot be
-		// part of the batch.
+		// The session is missing, or due for renewal. The sealer holds the piece back, and this packet leads to a new
+		// session, so it cannot be part of the batch.
 		if len(packet) != seal.Overhead+len(plain) {
 			b.sealed = b.sealed[:start]
 			singly = targets

@@ -171,7 +171,8 @@ func (f *outflow) addShort(in lane, t *transfer, now time.Time) (_ outPiece, ok 
 	if !receiverHasRoom || l.unfinished() != nil {
 		return outPiece{}, false
 	}
-	// add cannot fail, because the limits of a lane are above those of its receiver.
+	// add cannot fail: laneRaft holds more than its receiver, and maxOpen messages of one packet are far below the
+	// limit of laneUnordered.
 	f.add(in, t, now)
 	t.unsent = 1
 	t.short = true

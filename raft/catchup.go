@@ -119,7 +119,8 @@ func (c *Core) hasCredit() bool {
 	return true
 }
 
-// takeCommand appends a command, or delays it. It refuses the command while more than MaxPendingBytes are delayed.
+// takeCommand appends a command, or delays a large one. It refuses a large command while more than MaxPendingBytes are
+// delayed.
 func (c *Core) takeCommand(from NodeID, p ForwardedProposal) error {
 	l := &c.lead
 	if len(p.Data) <= c.cfg.MaxAppendBytes/smallShare || (len(l.delayed) == 0 && c.hasCredit()) {

@@ -19,8 +19,8 @@ type promises struct {
 	keys, bytes int
 }
 
-// countPromise counts a record that must be kept. Nothing is ever subtracted, because the record stays until its period
-// has ended.
+// countPromise counts a record that must be kept. Nothing is ever subtracted, because the record stays for KeepAtLeast,
+// and the count lapses at the end of that period.
 func (t *table) countPromise(r *record) {
 	length := t.limits.KeepAtLeast/periods + 1
 	period := (r.time+t.limits.KeepAtLeast)/length + 1

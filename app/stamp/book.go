@@ -46,7 +46,7 @@ type Book struct {
 	readings map[Clock]reading
 }
 
-// reading says that another device's clock showed at most the time shown when this device's clock showed the time at.
+// reading says that another device's clock was at most at r.shown when this device's clock was at r.at.
 type reading struct{ shown, at raft.Time }
 
 // NewBook returns a Book that knows only its own clock.

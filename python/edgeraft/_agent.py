@@ -1,8 +1,8 @@
 """Requests to the agent, which are repeated until their outcome is known or the client's timeout is over.
 
-`change` and `keyed` send an idempotency key, so a repetition takes effect once. A key that the module chooses goes with an index
+`change` and `keyed` send an idempotency key, so a repetition takes effect once. A key that `change` chooses goes with an index
 from before its first use. The cluster may then forget the key early, because it can refuse a repetition that it could not
-recognize.
+recognize. `keyed` sends no such index, because it must work without a leader.
 
 After a try with an unknown outcome, only a code in SETTLED proves what became of the change. Any other error is reported as
 outcome_unknown, so that the program does not take the change for refused.

@@ -17,7 +17,9 @@ from . import _json
 from ._classes import form_of
 from ._codec import TYPED, Codec
 
-MIN_ITEMS = 128  # These limits are for the items of a block, where a key and its value count as two.
+# A new block has MAX_ITEMS items, or ends where an old block begins, after at least MIN_ITEMS. The last block may be shorter.
+# A key and its value count as two items.
+MIN_ITEMS = 128
 MAX_ITEMS = 512
 MAPPINGS = (dict, OrderedDict, Counter, defaultdict)
 SEQUENCES = (list, deque)

@@ -38,7 +38,7 @@ class Codec:
         return _json.dump(state)
 
     def decode_state(self, data: bytes) -> dict[str, Any]:
-        """Returns the attributes in a stored state. Raises ValueError, with a reason that begins with "it"."""
+        """Returns the attributes in a stored state. Raises ValueError. For valid JSON, its reason begins with "it"."""
         state = json.loads(data)
         if isinstance(state, list) and len(state) == 2 and state[0] == TYPED:
             state = self.untyped(state[1])

@@ -1,9 +1,9 @@
 """The requests of one worker: it takes a job or a batch under a session, and reports the outcome.
 
-A session has at most one job or batch, and a repeated take returns the same one. The end of a session counts as a failure of its
-job. So a job that the program never got is given back as unstarted before the session is released, and a take whose answer was
-lost is repeated to find that job. A report of `done` is repeated through any outage, until the worker is closed and its patience
-is over.
+A session has at most one job or batch, and a repeated take returns the same one. The end of a session counts as a failure of a
+single job that is known to have begun, and under the older rules of any job. So a job that the program never got is given back as
+unstarted before the session is released, and a take whose answer was lost is repeated to find that job. A report of `done` is
+repeated through any outage, until the worker is closed and its patience is over.
 """
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ class Consumer:
         self.wait = Wait(0)  # The worker sets a new wait each time that the program asks for a job.
         self.closed = False
         # The worker sets this flag when the program gets the job, and each take clears it. While it is set, leaving the job
-        # counts as a failure.
+        # may count as a failure.
         self.is_tried = False
         self.background = Background(self._at_exit)
 
@@ -156,7 +156,7 @@ class Consumer:
         """Gives up the session and its job. The next take begins a new session."""
         if self._attempt:
             self._attempt.end()
-        # The return comes before the release, because the end of the session would count as a failure of the job.
+        # The return comes before the release, because the end of the session may count as a failure of the job.
         if self._jobs and not self.is_tried:
             with contextlib.suppress(Error):
                 self._return_unstarted(self._jobs[0])
@@ -186,7 +186,7 @@ class Consumer:
         return Attempt(self._agent, self._jobs, self._session.lease(), self._limits) if self._jobs else None
 
     def _recover_answer(self) -> None:
-        """Finds the job that an aborted take may have got. The end of the session would otherwise count as its failure."""
+        """Finds the job that an aborted take may have got. The end of the session might otherwise count as its failure."""
         if self._session and not self._session.ended.is_set():
             with contextlib.suppress(Error):
                 self._ask_for_job(self._session, Wait(0))

@@ -50,7 +50,7 @@ class Stored(NamedTuple):
 class Follower:
     """One task reads the stream, one settles steps, and one stores checkpoints.
 
-    The guard of `condition` protects the machine, the view and the fields.
+    The guard of `condition` protects the machine and the view.
     """
 
     def __init__(self, agent: Agent, remote: Remote, machine: Machine, listener: Listener, stale: bool) -> None:
@@ -204,7 +204,7 @@ class Follower:
                 async for event, data in _whole_events(answer):
                     if event["kind"] == "checkpoint":
                         break
-            # If not, the stream will announce a later checkpoint.
+            # If the agent has another checkpoint by now, the stream will announce it.
             if (event.get("lineage"), event["number"]) == (self.view.lineage, stored.number):
                 verdict = await self._take_checkpoint(event, data)
         self._stored = None

@@ -12,8 +12,8 @@ must never change, so a result normally leaves the view only after its outcome c
 
 A state that cannot be stored is the other exception: its steps stay open, and callers see what this program makes of them.
 
-Every other running program also runs each settled step, for side effects such as setting an event. If its state then differs, it
-loads the ledger's. A starting program runs only the open steps.
+Every other running program also runs the settled steps (see `Runner.follow`), for side effects such as setting an event. If its
+state then differs, it loads the ledger's. A starting program runs only the open steps.
 
 No I/O happens here, and the time is passed in, so that tests can simulate many programs.
 """
@@ -69,7 +69,8 @@ log = logging.getLogger("edgeraft")
 class LedgerView:
     """Decides for one program and one object. The callers hold the guard of the follower's condition.
 
-    The fields that `_restore` sets belong to one ledger. The other fields outlast a reload from a checkpoint.
+    The fields that `_restore` sets belong to one ledger, except `_program`, which lasts for a lineage. The other fields outlast a
+    reload from a checkpoint.
     """
 
     def __init__(self, machine: Machine, accepted: int, *, has_hook: bool) -> None:

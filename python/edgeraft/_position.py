@@ -5,7 +5,7 @@ to release 0.6 refuse the second form, because it does not begin with a plain nu
 
 The events of one index are handed out only when all have come, so a broken connection never splits a transaction. If events are
 gone, a watch of keys catches up from the present keys. A watch of commands raises an error, because nothing can stand in for a
-command.
+command. The exception is a watch from "oldest" that has seen no command yet, which skips ahead.
 """
 from __future__ import annotations
 

@@ -8,8 +8,8 @@ No change by a read is stored. A read that has changed something falls into one 
 - It has changed something that only looks like a cache: a private attribute that commands do not fill with other code, an
   attribute with a word of `_meaning.CACHE_WORD`, or a memo inside other data. The method may be a command that lacks its
   decorator. So the read succeeds, but with a warning and the finding object_unsure. This needs a method that behaves like a read:
-  it computes its result, does more than store its arguments, and gives the same result when it runs again. A flag or a hit
-  counter beside a named cache causes no finding.
+  it computes its result, does more than store its arguments, and when it runs again gives the same result, or one that keeps
+  changing, such as the time. A flag or a hit counter beside a named cache causes no finding.
 - Any other change is undone, and raises state_changed.
 
 The whole state is checked at the first call of each read, at each call of a read whose source writes to more than caches, and

@@ -108,7 +108,8 @@ class Runner:
         return Outcome(steps[0].number, steps_sum(steps), before.sum, after.sum, change, self._recorded(results)), after
 
     def follow(self, settlement: Settlement, *, runs: bool) -> list[Result] | None:
-        """Takes settled steps. With `runs`, it also runs them, unless they have had their side effects in this program.
+        """Takes settled steps. With `runs`, it also runs them, unless they have had their side effects in this program,
+        or one of them switches the version.
 
         Returns this program's own results if it has made the same of the same state, and otherwise None.
         """

@@ -1,7 +1,8 @@
 """The results that callers and hooks get of settled steps.
 
-The log has each short result of a storable type. Any other result comes from a run of this program, and only if that run has led
-to the same state and agrees with any recorded checksum. Otherwise the result is the error result_lost. No I/O happens here.
+An outcome records short results of a storable type, up to MAX_RESULTS_BYTES. A checkpoint records none. Any other result comes
+from a run of this program, and only if that run has led to the same state and agrees with any recorded checksum. Otherwise the
+result is the error result_lost. No I/O happens here.
 """
 from __future__ import annotations
 

@@ -34,7 +34,7 @@ ASK_BYTES_A_SECOND = 200_000  # The wait grows with the size of the state, at th
 
 
 class Settler:
-    """The task that settles steps. The guard of the condition protects the view and the fields."""
+    """The task that settles steps. The guard of the condition protects the view."""
 
     def __init__(self, remote: Remote, machine: Machine, view: LedgerView, condition: Condition) -> None:
         self._remote = remote

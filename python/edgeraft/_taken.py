@@ -5,7 +5,7 @@
 - An Exception, or SystemExit with an error, reports a failure.
 - KeyboardInterrupt, SystemExit without an error, and a cancellation give the job back.
 
-A job that the program drops without a block ends the session, which counts as a failure.
+A job that the program drops without a block ends the session, which may count as a failure.
 """
 from __future__ import annotations
 

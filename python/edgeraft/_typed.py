@@ -3,8 +3,9 @@
 An array is a tag and its parts, an object is a dict with text keys, and any other JSON value stands for itself. The tags are
 stored, so they never change their meaning. A value of a program's class is stored with the name of the class; see `_classes`.
 
-A mutable value that occurs twice is written once. Its later places have `["same", N]`, where N counts the arrays and objects in
-the order of their ends. So the value is still one value after a load.
+A mutable value that occurs twice is written once. Its later places have `["same", N]`, where N counts, from 0 and in the order of
+their ends, the values that are written as an array or object. A `same`, the fields of an instance and a time zone do not count.
+So the value is still one value after a load.
 """
 from __future__ import annotations
 
@@ -48,7 +49,7 @@ class Writer:
     def __init__(self, classes: Classes, *, skip_defaults: bool = False) -> None:
         self._classes = classes
         self._skip_defaults = skip_defaults  # This flag leaves out what a mere lookup in a defaultdict adds.
-        self._count = 0  # This many arrays and objects have been finished.
+        self._count = 0  # This many values have been written as an array or object.
         # Each mutable value that was written has its number here, by ID. The reference keeps other values from getting that ID.
         self._mutable: dict[int, tuple[int, object]] = {}
         self._depth = 0

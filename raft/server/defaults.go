@@ -23,7 +23,8 @@ const (
 	trailShare    = 16
 )
 
-// rollCall is the default duration of Core.RollCallTicks. It allows for a round trip through a broker on a mobile link.
+// rollCall is the default duration of Core.RollCallTicks if the heartbeat is longer than that. It allows for a round
+// trip through a broker on a mobile link.
 const rollCall = 2 * time.Second
 
 // setDefaults fills in the unset fields. raft.New fills in the fields that only the core reads.

@@ -39,8 +39,8 @@ func (p Pool) Admits(free, cost int, held ...int) bool {
 	mustLeave := 0
 	factor := p.Factor
 	for _, h := range held {
-		// A user's first unit does not count, so a new user may take the very last unit. The upper bound prevents an
-		// overflow with 32 bits.
+		// The first unit does not count, so a new user whose groups hold nothing either may take the very last unit.
+		// The upper bound prevents an overflow with 32 bits.
 		beyondFirst := min(h+cost-1, p.Reserve)
 		mustLeave = max(mustLeave, factor*beyondFirst)
 		factor = max(factor/groupSize, 1)

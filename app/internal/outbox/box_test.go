@@ -140,7 +140,8 @@ func TestGreedyQueuesLeaveRoom(t *testing.T) {
 			}
 		}
 	}
-	// Each queue takes half of what is left. The second gets about a quarter, of which a fifth is a safe lower bound.
+	// Each queue takes half of what is left. The second gets about a quarter of MaxBytes, so a fifth of MaxBytes is a
+	// safe lower bound.
 	if backlogs["q0"].Bytes > MaxBytes/2 || backlogs["q1"].Bytes < MaxBytes/5 {
 		t.Errorf("the first two queues have %d and %d bytes", backlogs["q0"].Bytes, backlogs["q1"].Bytes)
 	}

@@ -23,8 +23,8 @@ type Put struct {
 	FurtherJobs []Job
 	// User names the caller, and then the groups around it, as in fair.Claim.
 	User []string
-	// Repeatable means that the caller has chosen Job.Key, and may repeat the put with it. The outbox then remembers
-	// the key with Sum, which is a checksum that tells this put from a different put under the same key.
+	// Repeatable means that the caller has chosen Job.Key, holds its Claim, and may repeat the put with it. The outbox
+	// then remembers the key with Sum, which is a checksum that tells this put from a different put under the same key.
 	Repeatable bool
 	Sum        uint32
 }

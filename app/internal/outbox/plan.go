@@ -54,7 +54,8 @@ func (p *Planner) Plan(front []Job, knows func(key string) bool, canGroup bool) 
 	if p.alone {
 		return Proposal{Key: ownKey, Jobs: front[:1], Known: known}
 	}
-	// The cluster may have such a job under the job's own key. In a group it would be stored a second time.
+	// A later job goes alone if the cluster may have it under the job's own key. In a group it would be stored a second
+	// time.
 	goesAlone := func(j Job) bool { return j.Proposed || knows(j.ownKey(0)) }
 	return Proposal{Key: groupKey, Jobs: groupOf(front, goesAlone), Grouped: true}
 }

@@ -58,9 +58,10 @@ func (m *Machine) continueHandover() {
 	}
 }
 
-// isStillExclusive reports whether no other device can have the lock yet. The program has ended, so the data may be
-// sent for the whole TTL, and not only for the part in which the program may run. Otherwise a stall during a planned
-// move would cost the last changes. Under a forced pin the result is false, because no standby is there to wait for.
+// isStillExclusive reports whether the TTL since the last renewal has not passed yet (renewal.exclusiveUntil). The
+// program has ended, so the data may be sent for the whole TTL, and not only for the part in which the program may run.
+// Otherwise a stall during a planned move would cost the last changes. Under a forced pin the result is false, because
+// no standby is there to wait for.
 func (m *Machine) isStillExclusive() bool {
 	return !m.pin.forced && !m.holding.renewal.ended && m.now < m.holding.renewal.exclusiveUntil
 }

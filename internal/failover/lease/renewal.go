@@ -32,7 +32,8 @@ type renewal struct {
 	retryAt raft.Time
 	// ended means that no further attempt follows under this token.
 	ended bool
-	// exclusiveUntil is the earliest time at which another device may get the lock.
+	// exclusiveUntil is one TTL after the last renewal. Before then, another device gets the lock only if a short lease
+	// ends because this device seems to be off.
 	exclusiveUntil raft.Time
 }
 

@@ -44,7 +44,7 @@ type restartPolicy struct {
 	// this device gets the lock again, or forgets its failures.
 	goesLast bool
 	// endedByPerson is the Exited.Final of the last run, as after Ctrl-C or `systemctl stop`. The program is then not
-	// restarted.
+	// restarted. As in the loops of shells, a program that handles Ctrl-C and then ends by itself does not count.
 	endedByPerson bool
 	// unknownPreferred means that the log already says that the preferred device is not exactly one member.
 	unknownPreferred bool

@@ -131,8 +131,8 @@ func (d *decision) hangs(p *part) bool {
 		return false
 	case rs.restartAt != 0:
 		return true
+	// A part that was up and has got worse skips the next case. Only a recent pause can excuse it.
 	case rs.upSince != 0:
-	// The part was up and has got worse, so only a recent pause can excuse it.
 	case p.State == Unhealthy, d.inGrace(p):
 		// The part has never been up. An unhealthy part is left to neverHealthy, and a stranded one gets its grace.
 		return false

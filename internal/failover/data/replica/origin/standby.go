@@ -27,7 +27,7 @@ func (s State) ReasonToYield(own, next string) packstore.Reason {
 		// A person has chosen other data for the same service.
 		return packstore.Replaced
 	case !s.Whole || s.Phase.Author():
-		// The content was never a standby's copy of this service's data.
+		// The content is not whole, or the program has made it here for another lineage.
 		return packstore.OwnData
 	}
 	return packstore.Replaced
