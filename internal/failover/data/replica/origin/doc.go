@@ -3,8 +3,8 @@
 //
 // Package store looks at the disk, calls a transition of State with what it has seen, and saves the result. It may read
 // every field, and writes none; archtest checks that. Only the Ledger is lent to package saved. An exported method with
-// a pointer receiver is a transition, and any other method only reads. No transition refuses a phase, so package store
-// must call each one only where the table below has it.
+// a pointer receiver is a transition, and any other method only reads. No transition refuses a phase, so it is up to
+// package store that no other change of phase happens than those listed below.
 //
 // # Terms
 //
