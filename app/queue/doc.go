@@ -62,7 +62,8 @@
 // report on the first job counts for all. Done also names the last job, so that it finds the batch after the end of the
 // lock. A batch that is not done counts against no job and no worker, and its jobs wait again without a pause. Only a
 // job that was never handed out joins a batch, so the next attempt at each of those jobs is a single one, to which the
-// rules on blame apply.
+// rules on blame apply. If a job of a running batch is dropped, the worker stops, and gets the other jobs again as a
+// batch.
 //
 // # Times
 //
@@ -70,6 +71,10 @@
 // that the job is not late, with package stamp, when the job is sent and again when it begins. An attempt that has
 // begun may outlast the deadline. A Retry of a range of IDs lifts the deadlines of the jobs that were set aside. A
 // Retry of all jobs in a state does not.
+//
+// A scheduled job takes its place in the order at its time, or at its commit if that is later. A deadline is a time on
+// the uptime clock of the device that put the job, and the other devices track that clock with their own. So a deadline
+// outlasts elections, and reboots of one device after the other. The ages of jobs leave out time without a quorum.
 //
 // # Repeated and late commands
 //

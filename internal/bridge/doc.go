@@ -15,6 +15,10 @@
 // The Bridge then publishes the missing keys. If the topic of a deleted key arrives later, the Bridge
 // clears it then, even if it has already said "online".
 //
+// If the broker sends no retained message to a subscription with a wildcard for 6 s, the Bridge stays
+// offline, says so, and connects again. It tests its rights every 20 s with empty retained requests, which
+// change no key. A leader that cannot log in hands the leadership on, at most once a minute.
+//
 // A new leader waits 1 s for the retained position of the commands. Without it, the next command has
 // "previous" 0.
 //

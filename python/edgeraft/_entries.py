@@ -12,7 +12,12 @@ depends on the program's classes or on the limits of its interpreter.
 - Any other entry is a step. A step that is no call changes nothing, except that its outcome may store new attributes.
 
 A call is `{"call":"deposit","args":["ann",5],"kwargs":{}}`. A program adds the fields `id` and `settles` to its own calls. A call
-may also carry its own outcome in the field `outcome`, without `first` and `steps`.
+may also carry its own outcome in the field `outcome`, without `first` and `steps`. The `id` has the name of the sender, a dot and
+a number.
+
+A list of outcomes is in the field `outcomes`, and `Outcome` has the fields of each. An end marker has the sender's name in the
+field `ended`. In the head of a piece, LAST is the number of the last step, NAME has 16 hexadecimal digits, and PLACE counts
+from 1.
 """
 from __future__ import annotations
 

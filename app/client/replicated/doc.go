@@ -21,11 +21,26 @@
 // have with the newest state checksum (replay.go). If they differ, it asks the running programs for their
 // state, and fails with ErrEdited if none answers.
 //
+// One state can have different checksums if its JSON is written in map order, if its snapshot is not JSON, or in
+// a field whose name ends with Cache or Memo. An unchanged program continues after such a difference, and calls
+// Options.Report. Except for a Cache field, it also reports object_unsure.
+//
 // # Code checksums
 //
 // The agent keeps a record for each device and build. A build consists of checksums of Options.Code, the Git
 // commit, the binary, the main package's path, and the compiler with its platform and flags (build.go). If the
 // outcome of the last commands was not recorded, these checksums decide whether a starting program may replay them.
+// That happens after a power cut or a shutdown without a quorum, in a backup, after an exit under full load without
+// Close, and if the state could not be encoded.
+//
+// A program that sets Options.Code has changed if that name differs. A program from a clean Git commit has changed
+// if the commit differs. Any other program has changed if its binary differs, and it either runs on the same device
+// or was built with the same compiler, platform and flags. A changed program gets ErrEdited. If the state has a warning
+// or finding, the earlier code may have to start twice: once for the state checksum, and once for the state.
+//
+// These rules cannot always decide for a build that has not run the object before. Such a program waits 3 s for
+// running programs to answer, and so does one that ran beside a changed program. It then replays the commands
+// unchecked and reports object_unsure, because a failover must not depend on other programs.
 //
 // # Commands from other senders
 //

@@ -23,9 +23,13 @@
 // same order, and learns how far it had come. Forwarded jobs can therefore leave the file later and many at once, which
 // is called a sweep. A job is stored twice only if the cluster has forgotten the key in the meantime.
 //
+// Jobs that the cluster refuses, as for a full queue, are tried again within 2 s after its next change, and otherwise
+// once a minute. Each try costs one confirmed read. An empty outbox sends and writes nothing.
+//
 // # The file
 //
-// The file is a bbolt database, made at the first Add. It has three buckets:
+// The file is a bbolt database, made at the first Add. An Add costs two flushes, which concurrent calls share. The file
+// reuses its space, but does not shrink. It has three buckets:
 //
 //	jobs    queue, a zero byte, number in the backlog  ->  Job
 //	keys    number in the order of arrival             ->  acceptedKey
