@@ -8,6 +8,17 @@
 // command. So the reserves lie within the hard limits. From lock.LevelBatches on, the hard limits of sessions, locks,
 // objects and queues are the released constants plus the reserves. These four reserves are therefore constants of the
 // format.
+//
+// # Users
+//
+// A grant is one user, with all of its processes. At the main socket each process is a user, and the processes of one
+// Unix session form a group, which gets only a few users' shares. For idempotency keys, the main socket of a device
+// gets at most half of what is left of the reserve. For the space of queue jobs, each queue is a user. Each agent books
+// what the programs of its own device take, and starts anew after a restart. The objects of a grant and the space of
+// a queue are always booked in full.
+//
+// By the time a delayed change arrives, only the reserve may be left. So a user's further changes wait while its
+// changes in flight add up to an eighth of the reserve, and those of a whole device wait at half of the reserve.
 package fair
 
 // Pool is a resource, counted in its own unit.
