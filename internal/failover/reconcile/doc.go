@@ -49,6 +49,13 @@
 //  4. Otherwise, or if --check fails three times beside the broken part, the run ends and the whole service restarts.
 //  5. If that run ends in the same way, package lease leaves the service to a standby.
 //
+// A container that exits with 0 is a job if another one awaits it with service_completed_successfully. Otherwise it is
+// no job if it has a published port or a health check, or has got a signal. Any other container is a job if it has
+// `restart: "no"` or on-failure, or if it has no policy and exits within 30 s of its first start.
+//
+// The failures of a part are forgotten when it has run for 10 minutes, or exits with 0 after at least 10 s. Units that
+// require a restarted unit restart with it, and so do containers that share the network of a restarted container.
+//
 // A part that cannot be started at all counts as being in a crash loop at once. An end counts for nothing if the part
 // is a finished job or does periodic work. It leads to no crash loop while another part waits for a person, and is
 // reported only as starting. The same holds in the first 2 minutes of a service with several parts, for a part that has
