@@ -31,7 +31,8 @@ var (
 		"`docker compose up` and `create` replace the containers that edgeraft has made, even if nothing has changed. " +
 			"Those that your command does not start stay down. edgeraft may create a container again that you have removed, but does not start it."}
 	reconfigured = Exception{"Settings",
-		"If you apply an edit of the Compose files to only some containers, the others get it whenever the project starts with the pulled images, as after a failover. " +
+		"If you apply an edit of the Compose files to only some containers, the others get it " +
+			"whenever the project starts with the pulled images, as after a failover. " +
 			"If you edit the files again within seconds of `up -d`, the next start of the service has the earlier settings."}
 	pruned = Exception{"Pruning",
 		"`docker system prune` also removes containers that are only down for the moment, as in an outage. They stay down until `docker compose up -d`. " +
