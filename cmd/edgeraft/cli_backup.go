@@ -23,7 +23,7 @@ import (
 var backupCommand = command{
 	name: "backup", args: "FILE|-", min: 1, max: 1, scope: scopeAgent, json: true,
 	summary: "write a consistent copy of the shared state to a file",
-	details: "The file has all keys and values with the rest of their time to live, and the synced files, as they are at one moment.\n" +
+	details: "The file has the keys with the rest of their time to live, the objects, the queue jobs and the synced files of one moment.\n" +
 		"It has no commands (`edgeraft propose`), and no folders of --data (`edgeraft data export`). Keep it secret.",
 	example: "edgeraft backup /media/usb/edgeraft-$(date +%F).backup\nedgeraft backup - | ssh nas 'cat > edgeraft.backup'",
 	define: func(fs *flag.FlagSet) action {

@@ -14,6 +14,7 @@ type task struct {
 var tasks = []task{
 	{"Share state", []command{
 		proposeCommand, watchCommand, getCommand, putCommand, deleteCommand, listCommand, presentCommand, syncCommand,
+		filesCommand, filesRemoveCommand,
 		queuePutCommand, queueWorkCommand, queueListCommand, queueRetryCommand, queueDropCommand,
 		objectsListCommand, objectsDismissCommand, objectsDeleteCommand,
 	}},
@@ -35,7 +36,7 @@ var tasks = []task{
 	}},
 	{"Back up, repair", []command{backupCommand, restoreCommand, recoverCommand, logVerifyCommand, logDumpCommand}},
 	{"Other", []command{runCommand, announceShutdownCommand, keygenCommand, completionCommand, versionCommand}},
-	{"Older ways", []command{serviceCommand, migrateCommand, filesCommand, filesAcceptCommand, filesRemoveCommand}},
+	{"Older ways", []command{serviceCommand, migrateCommand, filesAcceptCommand}},
 }
 
 // commands has the commands of all tasks.

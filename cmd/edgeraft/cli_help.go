@@ -43,7 +43,7 @@ func printOverview(out io.Writer) {
 }
 
 // shortLine is the width up to which subcommands share the first line of their task.
-const shortLine = 50
+const shortLine = 72
 
 // overview returns a line with the task's plain commands, and one for each parent with its subcommands.
 func (t task) overview() []string {

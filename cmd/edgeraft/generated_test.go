@@ -22,7 +22,7 @@ var packaged = config.Host{Root: true, Name: "HOSTNAME"}
 
 // settingNotes has the limits of the settings, and advice. They follow the help of a setting.
 var settingNotes = map[string]string{
-	"name":                       "The default is the host name. It counts when the device joins. Later, use `edgeraft members rename`. Two devices may have the same name, since the cluster knows a device by its ID.",
+	"name":                       "The default is the host name. The cluster takes this name when the device joins. Later, use `edgeraft members rename`. Two devices may have the same name, since the cluster knows a device by its ID.",
 	"cluster":                    "1 to 32 of a-z, 0-9 and -. The same on all devices of a cluster.",
 	"data_dir":                   "The file system must support mmap and fsync. For a directory outside of /var/lib/edgeraft, the service also needs ReadWritePaths= (see docs/operate/devices.md).",
 	"socket":                     "The socket has the group edgeraft and the mode 0660. Users and programs in this group can use it.",
@@ -35,9 +35,9 @@ var settingNotes = map[string]string{
 	"join":                       "auto: new devices with the invitation join by themselves for an hour after `edgeraft init`, and for 15 minutes after `edgeraft invite`. At other times, and with manual, they wait for `edgeraft members add ID`.",
 	"bootstrap_expect":           "0, or 2 to 32. For devices that are flashed from one image, with the same number and the same invitation on all. With 3, power on at most 5 new devices before the cluster exists, or two clusters could start. Later devices join.",
 	"max_voters":                 "1 to 9. Further devices also hold the shared state. One of them gets the vote of a device that dies.",
-	"volatile_storage":           "On a tmpfs, or an overlay in memory, a device forgets acknowledged changes when it reboots. With demote, the status says so, and the device counts for no quorum that the voters with a disk can form without it (see docs/reference/cluster-rules.md). allow is for experiments: the device keeps its vote, and the status names neither its data_dir nor its folders of --data.",
+	"volatile_storage":           "On a tmpfs, or an overlay in memory, a device forgets acknowledged changes when it reboots. With demote, the status says so, and the device loses its vote as long as there are voters with a disk (see docs/reference/cluster-rules.md). allow is for experiments: the device keeps its vote, and the status names neither its data_dir nor its folders of --data.",
 	"dead_after":                 "At least 4 times timing.election; the default grows to that. The silent device loses its vote only while most devices are alive and another device is ready. When it returns, it gets a vote again if one is free.",
-	"timing.heartbeat":           "20ms to 1m. The same on all devices. Each heartbeat costs one packet to each device and one back. Above 1s, probes and the thresholds of silence follow it (see docs/reference/cluster-rules.md).",
+	"timing.heartbeat":           "20ms to 1m. The same on all devices. Each heartbeat costs one packet to each device and one back. Above 1s, probes become rarer and timeouts grow with it (see docs/reference/cluster-rules.md).",
 	"timing.election":            "At least twice timing.heartbeat. If the default is too short for that, it becomes three heartbeats, and at least 3s. The same on all devices. On a good network a dead leader is replaced earlier. Use a longer time if leaders that work are replaced.",
 	"limits.command_bytes":       "Up to 1048576. The same on all devices.",
 	"limits.log_bytes":           "At a quarter of this size, or earlier with many short jobs, a snapshot replaces the old part of the log. At the full size, changes are refused. While a device catches up from a snapshot, the log of the leader may exceed this size by that of the snapshot, and commands above 1 KiB wait if they outrun the device. If you raise it, also raise GOMEMLIMIT= of the service, and MemoryMax= on small devices.",
@@ -170,8 +170,9 @@ func manPage(t *testing.T) []byte {
 	p(".\\\" Made from the tables of commands and settings: make generate")
 	p(".TH EDGERAFT 1 \"\" edgeraft \"User Commands\"\n.SH NAME\nedgeraft \\- share state and fail services over between small devices")
 	p(".SH SYNOPSIS\n.B edgeraft\n.I command\n.RI [ flags ]\n.SH DESCRIPTION")
-	p("With edgeraft, programs on a few small devices propose changes, and watch the committed ones in the same order, as long as most devices are alive. " +
-		"It also runs a service on one of the devices. If that device dies, another one takes over. Two devices never run it at once. " +
+	p("With edgeraft, programs on a few small devices propose changes, and watch the committed ones in the same order, as long as more than half of the voting devices are alive. " +
+		"It also runs a service on one of the devices. If that device dies, another one takes over. " +
+		"A device that loses the quorum stops the service before another one may start it. The guarantees in the manual list the rare exceptions. " +
 		"The agent runs as the service edgeraft on each device. On the first one,\n.B edgeraft init\n" +
 		"starts the cluster and prints the invitation. The others join with\n.BR \"edgeraft join\" .")
 	p(".SH COMMANDS\nFlags may stand before, between and after the arguments.")

@@ -10,11 +10,11 @@ priority: optional
 maintainer: The edgeraft authors <edgeraft@users.noreply.github.com>
 description: |
   Raft cluster agent for small devices
-  A service runs on one of several Raspberry Pis or other small devices in one
-  building. If that device dies, another one takes over. Two devices never run
-  it at once. The devices find each other by multicast DNS, talk encrypted UDP,
-  and spare their flash cards. Programs share keys and values through a Unix
-  socket with HTTP and JSON.
+  Programs on a few Raspberry Pis or other small devices share keys, commands
+  and queues through a Unix socket with HTTP and JSON. A systemd service or a
+  Compose project runs on one of the devices, and fails over to another one if
+  that device dies. The devices find each other by multicast DNS, talk over
+  encrypted UDP or MQTT, and spare their flash cards.
 depends:
   - systemd
   - init-system-helpers (>= 1.54)

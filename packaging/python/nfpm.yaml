@@ -9,7 +9,7 @@ priority: optional
 maintainer: The edgeraft authors <edgeraft@users.noreply.github.com>
 description: |
   Raft cluster agent for small devices (Python 3 module)
-  Python programs share keys, follow their changes and hold locks through the
+  Python programs share keys, watch their changes and hold locks through the
   edgeraft agent of their device. The module needs the standard library only.
 depends:
   - python3 (>= 3.9)
