@@ -62,7 +62,7 @@ func TestIdle(t *testing.T) {
 		}
 	}
 	leader := c.Leader()
-	pause(15 * time.Second) // until discovery sends fewer queries
+	pause(30 * time.Second) // Discovery sends fewer queries by then, and the log has saved its last commit index.
 	before := usedByAll(t, c)
 	pause(*idle)
 	after := usedByAll(t, c)
