@@ -8,7 +8,7 @@
 # util-linux (doctor), btrfs-progs (boltlog), sqlite3 (internal/failover/data/filesync), prometheus (metrics; its service is
 # stopped again), chromium and zbar-tools (the web page), podman, runc and skopeo (the container image),
 # qemu-system-arm, kmod, cpio and xz-utils (integration/guest), gnupg, apt-utils and twine (the files of a release),
-# dnsmasq-base (copies of a card), and the linters of lint.sh.
+# dnsmasq-base (copies of a card), wireguard-go and wireguard-tools (a cluster over a VPN), and the linters of lint.sh.
 # On Debian and its relatives, as root; elsewhere it says what to install,
 # which is a failure only with EDGERAFT_TEST_NO_SKIP=1.
 set -eu
@@ -22,6 +22,8 @@ need ip iproute2
 need ping iputils-ping
 need nft nftables
 need dnsmasq dnsmasq-base
+need wireguard-go wireguard-go
+need wg wireguard-tools
 need avahi-daemon avahi-daemon
 need dbus-daemon dbus
 need qemu-arm-static qemu-user-static

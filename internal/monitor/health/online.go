@@ -99,7 +99,7 @@ var online = []entry{
 		"a card has [damaged a file](docs/reference/data-rules.md#damage) within 7 days"},
 	{"data_lost", api.LevelLook, ofCluster, warnings(api.WarningDataLost),
 		"a failover [has lost changes](docs/reference/data-rules.md#which-copy-starts) that a device had; or edgeraft has undone the " +
-			"replacement or emptying of a folder; or [an earlier release has missed a write](docs/operate/upgrading.md#from-04)"},
+			"replacement or emptying of a folder; or [an earlier release has missed a write](docs/reference/older-releases.md#from-04)"},
 	{"data_edited", api.LevelLook, ofCluster, warnings(api.WarningDataEdited),
 		"the holder's data has replaced [a change on another device](docs/reference/data-rules.md#looking-at-a-standby). `data drop` ends " +
 			"the finding, and so does `data restore` if the change was your edit"},
@@ -227,7 +227,7 @@ var online = []entry{
 	{"outbox_waiting", api.LevelWait, ofDevice, outboxWaiting,
 		"the [outbox](docs/programs/outbox.md) has queue jobs that are not committed yet"},
 	{codeRedundancyUnknown, api.LevelFine, ofCluster, redundancyUnknown,
-		"voters of an earlier release do not tell whom they reach"},
+		"voters of an earlier release do not report which devices they can reach"},
 	{"service_stopped", api.LevelFine, ofCluster, perService(serviceStopped),
 		"someone has stopped a service"},
 	{"service_pinned", api.LevelFine, ofCluster, perService(servicePinned),
@@ -247,7 +247,7 @@ var online = []entry{
 	{"data_history", api.LevelFine, ofCluster, warnings(api.WarningDataHistory),
 		"restore points or removed files were dropped for lack of space within the last day; or a saved state [lacks a " +
 			"file](docs/reference/data-rules.md#states-that-lack-files); or the points of an earlier release [wait for " +
-			"space](docs/operate/upgrading.md#the-conversion-of-restore-points)"},
+			"space](docs/reference/older-releases.md#the-conversion-of-restore-points)"},
 	{"data_unsent", api.LevelFine, ofCluster, warnings(api.WarningDataUnsent),
 		"a failed holder has saved [its last seconds](docs/reference/data-rules.md#which-copy-starts), which no standby had"},
 	{"data_left_out", api.LevelFine, ofCluster, warnings(api.WarningDataLeftOut),
