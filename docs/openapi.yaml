@@ -5,7 +5,7 @@ info:
   license: {name: Apache-2.0}
   description: |
     The calls for programs, on the Unix socket /run/edgeraft/edgeraft.sock. Every device accepts every call.
-    reference/routes.md and reference/object-rules.md have the rules that span several calls, and the administrators' calls.
+    reference/routes.md has the rules that span several calls, and the administrators' calls. `go doc ./app/object` has the protocol of objects.
 
     Answers may gain fields, so ignore those that you do not know. Unknown query parameters are refused.
     Bytes in JSON are `value` if they are UTF-8, and otherwise `value_base64`.

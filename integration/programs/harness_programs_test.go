@@ -75,15 +75,10 @@ func compile(a *harness.Agent, where, code string) string {
 	a.T.Helper()
 	binary := filepath.Join(a.T.TempDir(), "main")
 	source := binary + ".go"
-	verb := []string{"build"}
-	if strings.Contains(code, `"testing"`) { // the program runs the tests of the example
-		source = binary + "_test.go"
-		verb = []string{"test", "-c", "-vet=off"}
-	}
 	if err := os.WriteFile(source, []byte(code), 0o600); err != nil {
 		a.T.Fatal(err)
 	}
-	build := exec.Command("go", append(verb, "-trimpath", "-o", binary, source)...)
+	build := exec.Command("go", "build", "-trimpath", "-o", binary, source)
 	build.Env = append(os.Environ(), "CGO_ENABLED=0") // shares the compiled packages with the agent
 	if out, err := build.CombinedOutput(); err != nil {
 		a.T.Fatalf("%s: %v\n%s", where, err, out)

@@ -47,7 +47,7 @@ func TestAnsiblePlaybook(t *testing.T) {
 		hosts += fmt.Sprintf("%s ansible_host=%d ansible_python_interpreter=/usr/bin/python3\n", name, m.PID)
 	}
 	dir := t.TempDir()
-	playbook := (&Site{T: t}).Between("start/provisioning.md", "```yaml\n", "```")
+	playbook := (&Site{T: t}).page("ansible/edgeraft.yml")
 	for name, text := range map[string]string{"hosts": hosts, "edgeraft.yml": playbook, "enter": enterMachine} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o700); err != nil {
 			t.Fatal(err)

@@ -24,7 +24,7 @@ var (
 		"If you pull a newer image for a container with a `pre_start` hook, the next start of the project uses all pulled images."}
 	unfinished = Exception{"Migrations",
 		"A one-off container runs again when the whole service starts. " +
-			"If a migration fails or is killed, the containers that need it stay down until `docker compose up -d`."}
+			"If a database migration fails or is killed, the containers that need it stay down until `docker compose up -d`."}
 	edited = Exception{"Changed files",
 		"If you change the data of a Compose project while the service is down, its containers stay down until you start them."}
 	recreated = Exception{"Recreated containers",
