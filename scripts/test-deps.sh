@@ -2,7 +2,7 @@
 # test-deps.sh - install what the tests need besides Go, where it is missing:
 # iproute2, iputils-ping, nftables, avahi-daemon and dbus (discovery, integration), qemu-user-static
 # (the three-process test with each binary), mmdebstrap, ansible-core, systemd-container and systemd
-# (integration/systemd), zsh and fish (their completion), python3 and nodejs (the
+# (integration/systemd), zsh and fish (their completion), python3, nodejs and jq (the
 # examples in docs), FastAPI, gunicorn and uvicorn (the bank on the web),
 # mosquitto, mosquitto-clients and ejabberd (MQTT; their services are stopped again), e2fsprogs and
 # util-linux (doctor), btrfs-progs (boltlog), sqlite3 (internal/failover/data/filesync), prometheus (metrics; its service is
@@ -53,6 +53,7 @@ need lintian lintian
 need gpg gnupg
 need apt-ftparchive apt-utils
 need node nodejs
+need jq jq
 need npm npm
 need curl curl
 need mkfs.ext4 e2fsprogs

@@ -76,7 +76,7 @@ func TestExamples(t *testing.T) {
 	if harness.Emulated() {
 		t.Skip("not a matter of the processor")
 	}
-	for command, pkg := range map[string]string{"bash": "bash", "curl": "curl", "python3": "python3", "node": "nodejs"} {
+	for command, pkg := range map[string]string{"bash": "bash", "curl": "curl", "python3": "python3", "node": "nodejs", "jq": "jq"} {
 		lab.NeedCommand(t, command, pkg)
 	}
 	for _, name := range pages(t) {
