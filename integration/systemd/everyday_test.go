@@ -113,6 +113,7 @@ func TestRunningClusterMovesToMQTT(t *testing.T) {
 	}
 
 	s.Net.LoseUDP(100)
+	s.Holder("nginx").Says("edgeraft service test nginx", "ran on each standby")
 	s.failOverNginx()
 }
 
