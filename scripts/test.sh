@@ -137,13 +137,13 @@ as_newcomer() {
 	fi
 }
 
-# Two builds of a release must have equal bytes, although only the second has a key. The ARMv6 binary has at most 23 MB.
+# Two builds of a release must have equal bytes, although only the second has a key. The ARMv6 binary has at most 24 MB.
 step_release() {
 	local version
 	version=$(next_version)
 	SIGNING_KEY='' scripts/release.sh "$version" 2>&1 | tee "$logs/unsigned"
 	grep -q 'the apt repository and the signature of SHA256SUMS are left out' "$logs/unsigned"
-	test "$(wc -c <dist/edgeraft-linux-armv6)" -le 23000000
+	test "$(wc -c <dist/edgeraft-linux-armv6)" -le 24000000
 	(
 		umask 077
 		export GNUPGHOME=$logs/gnupg

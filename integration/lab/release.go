@@ -20,6 +20,10 @@ const (
 	SixthRelease    = "c382c5f8" // 0.6
 )
 
+// LastRelease is the revision of release 0.7. It is the only one that the tests build, because only its programs must
+// work beside those of the working tree. The data of all releases is tested with fixtures.
+const LastRelease = "be7bafa4"
+
 // NextVersion returns the version of the files that scripts/test.sh releases. The test runs two folders below the root.
 func NextVersion(t testing.TB) string {
 	t.Helper()
