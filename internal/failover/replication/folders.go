@@ -29,7 +29,7 @@ func CheckFolder(name string, agentFolders []string) error {
 	return failover.CheckSystemFolders(folder)
 }
 
-// copiedBefore reports whether --files, `sync` or --data has left its state for a folder.
+// copiedBefore reports whether the state of a copy lies in a folder, as `sync` keeps it, or beside it.
 func copiedBefore(folder string) bool {
 	return failover.Missing([]string{folder + "/.edgeraft"}) == nil || failover.Missing([]string{defaultStateDir(folder)}) == nil
 }

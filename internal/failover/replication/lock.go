@@ -63,7 +63,7 @@ func (l Lock) prepareStore() (c store.Config, err error) {
 	if c.Dir, err = parse.AbsPath(cmp.Or(l.StateDir, defaultStateDir(l.Spec.Data[0]))); err != nil {
 		return c, err
 	}
-	for _, dir := range service.Folders(l.Spec) {
+	for _, dir := range l.Spec.Data {
 		if fspath.Overlap(c.Dir, dir) {
 			return c, FolderError{errors.New("--data-state must lie apart from the folders that are copied")}
 		}
