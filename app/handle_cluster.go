@@ -35,6 +35,14 @@ func (s *Server) removeMember(ctx context.Context, req *request) (any, error) {
 	return s.changeMember(ctx, req, req.name, raft.Change{Kind: raft.Remove})
 }
 
+func (s *Server) promoteMember(ctx context.Context, req *request) (any, error) {
+	return s.changeMember(ctx, req, req.name, raft.Change{Kind: raft.Promote})
+}
+
+func (s *Server) demoteMember(ctx context.Context, req *request) (any, error) {
+	return s.changeMember(ctx, req, req.name, raft.Change{Kind: raft.Demote})
+}
+
 func (s *Server) changeMember(ctx context.Context, req *request, id string, change raft.Change) (any, error) {
 	var err error
 	if change.ID, err = nodeID(id); err != nil {

@@ -111,7 +111,7 @@ func TestMalformedKeys(t *testing.T) {
 			}
 		}
 	}
-	for _, path := range []string{"/v1/transfer", "/v1/keys"} {
+	for _, path := range []string{"/v1/transfer", "/v1/invitation"} {
 		if got := s.call("POST", path, "", "Idempotency-Key: a"); got.status != 400 || !strings.Contains(got.body, "takes no Idempotency-Key") {
 			t.Errorf("%s with a key: %+v", path, got)
 		}

@@ -78,9 +78,6 @@ func fieldTable(t *testing.T, goType reflect.Type, properties openapi3.Schemas) 
 			continue
 		}
 		meaning := strings.ReplaceAll(property.Value.Description, "](", "](../") // its links begin at docs
-		if property.Value.Deprecated {
-			meaning = "Deprecated. " + meaning
-		}
 		table += fmt.Sprintf("| `%s` | %s | %s |\n", name, typeInWords(property), meaning)
 	}
 	return table

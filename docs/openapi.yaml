@@ -1442,9 +1442,6 @@ components:
         state: {$ref: "#/components/schemas/State"}
         clock: {$ref: "#/components/schemas/Clock"}
         founding: {$ref: "#/components/schemas/Founding"}
-        healthy: {type: boolean, deprecated: true, description: "Whether this device is healthy, while `answer` describes the cluster."}
-        warnings: {type: array, items: {$ref: "#/components/schemas/Warning"}, nullable: true, deprecated: true, description: Use `findings`.}
-        keys: {$ref: "#/components/schemas/Keys"}
     Answer:
       type: object
       description: "Whether everything is fine, as in the first lines of `edgeraft status`."
@@ -1496,7 +1493,6 @@ components:
         leader_name: {type: string, description: The name of the leader.}
         leader_contact_ms: {type: integer, format: int64, description: The time since the leader was heard.}
         heartbeat_ms: {type: integer, format: int64, description: The setting `timing.heartbeat` of this device.}
-        level: {type: integer, format: int64, deprecated: true, description: Use the `version` of a member.}
     Step:
       type: object
       properties:
@@ -1527,8 +1523,6 @@ components:
         disk_short: {type: boolean, description: It is short of disk space. Only the leader and the member itself report this.}
         ip: {type: string, description: "The IP address that it reports as its own, of IPv4 if it has one."}
         card_years: {type: number, description: The expected life of its card.}
-        level: {type: integer, format: int64, deprecated: true, description: Use `version`.}
-        clock_ahead_ms: {type: integer, format: int64, deprecated: true, description: Use `clock.time`.}
     Path:
       type: object
       properties:
@@ -1711,7 +1705,6 @@ components:
         written: {$ref: "#/components/schemas/Written"}
         card: {$ref: "#/components/schemas/Card"}
         forecast: {$ref: "#/components/schemas/Forecast"}
-        error: {type: string, deprecated: true, description: Use `findings`.}
     Disk:
       type: object
       description: The disk space for the log.
@@ -1727,18 +1720,13 @@ components:
         since_start: {$ref: "#/components/schemas/Amount"}
         ever: {$ref: "#/components/schemas/Amount"}
         running_ms: {type: integer, format: int64, description: The time that `ever` covers.}
-        today_bytes: {type: integer, format: int64, description: "The bytes written today (UTC). It replaces the deprecated `today`."}
-        today: {$ref: "#/components/schemas/Amount"}
-        ever_since: {type: string, deprecated: true, description: Use `running_ms`.}
+        today_bytes: {type: integer, format: int64, description: The bytes written today (UTC).}
     Amount:
       type: object
       description: "The writes in the period that the field names."
       properties:
         bytes: {type: integer, format: int64, description: "The bytes written, without the journal of the file system."}
         syncs: {type: integer, format: int64, description: The number of flushes.}
-        log_bytes: {type: integer, format: int64, deprecated: true, description: Use `bytes`.}
-        checkpoint_bytes: {type: integer, format: int64, deprecated: true, description: Use `bytes`.}
-        other_bytes: {type: integer, format: int64, deprecated: true, description: Use `bytes`.}
     Card:
       type: object
       description: What the kernel knows of the disk of the database.
@@ -1760,7 +1748,6 @@ components:
         card_bytes: {type: integer, format: int64, description: The assumed size of the card.}
         erase_cycles: {type: integer, format: int64, description: The assumed number of erase cycles.}
         write_amplification: {type: integer, format: int64, description: The assumed write amplification.}
-        basis: {type: string, deprecated: true, description: A forecast is always based on `written.ever`.}
     State:
       type: object
       description: The size of the shared state.
@@ -1784,8 +1771,6 @@ components:
       properties:
         time: {type: string, description: "The time, in the format of RFC 3339."}
         plausible: {type: boolean, description: The time can be right.}
-        set_by_ms: {type: integer, format: int64, deprecated: true, description: Use `time`.}
-        leader_ahead_ms: {type: integer, format: int64, deprecated: true, description: Use `time`.}
     Founding:
       type: object
       description: "With `bootstrap_expect`, the progress of the devices that create the cluster."
@@ -1799,24 +1784,3 @@ components:
       properties:
         id: {type: string, description: The ID of the device.}
         name: {type: string, description: Its name.}
-    Warning:
-      type: object
-      properties:
-        code: {type: string, description: The code of a finding.}
-        message: {type: string, description: Its text.}
-        next: {type: string, description: The command to type.}
-    Keys:
-      type: object
-      deprecated: true
-      description: Each device has its own key pair.
-      properties:
-        preferred: {type: string, description: The ID of the invitation.}
-        older: {type: array, items: {type: string}, deprecated: true, description: It is no longer reported.}
-        waiting: {type: array, items: {$ref: "#/components/schemas/MemberKeys"}, deprecated: true, description: It is no longer reported.}
-        ahead: {type: array, items: {$ref: "#/components/schemas/MemberKeys"}, deprecated: true, description: There is no replacement.}
-    MemberKeys:
-      type: object
-      properties:
-        id: {type: string, description: The ID of the member.}
-        name: {type: string, description: Its name.}
-        has: {type: array, items: {type: string}, description: The IDs of its keys.}

@@ -4,7 +4,7 @@
 # their packages. Run it as root, once for each new release. Needs Go, git, curl, Python, and the
 # tools of scripts/test-deps.sh for devices with systemd and Docker.
 #
-#   scripts/make-fixtures.sh c382c5f8
+#   scripts/make-fixtures.sh be7bafa4
 set -eu
 cd "$(dirname "$0")/.."
 revision=${1:?give the revision of a release}
@@ -72,6 +72,7 @@ write() { # prefix
 	if has_queues; then write_queue "$1"; fi
 	if has_seals; then write_ledger "$1"; fi
 	if has_job_terms; then write_job_terms "$1"; fi
+	if has_batches; then write_batches "$1"; fi
 }
 has_failover_folder() { [ -d "$revision/internal/failover" ]; }
 has_services() { has_failover_folder || [ -d "$revision/internal/service/supervisor" ]; }
@@ -82,6 +83,8 @@ has_grants() { [ -d "$revision/internal/grants" ]; }
 has_memory() { has_failover_folder || [ -d "$revision/internal/service/memory" ]; }
 has_stopped_parts() { has_memory || [ -e "$revision/internal/service/supervisor/stopped.go" ]; }
 has_job_terms() { grep -qs JobScheduled "$revision/app/api/queues.go"; }
+has_batches() { [ -e "$revision/app/handle_batch.go" ]; }
+has_files_option() { "$program" lock --help | grep -q -e --files; }
 has_outbox() { [ -d "$revision/app/internal/outbox" ]; }
 has_rename() { grep -qs '^### members rename' "$revision/docs/reference/commands.md"; }
 call() { # method path [body]
@@ -124,6 +127,26 @@ write_job_terms() { # prefix
 	on single queue put --ordered "$1-ordered" close
 	on single queue put "$1-ordered" report
 }
+# A batch of commands, and a queue with a batch of jobs behind a single one.
+write_batches() { # prefix
+	printf '%s\n' "$1 one" "$1 two" "$1 three" >lines
+	on single propose --lines <lines
+	on single queue put "$1-batch" single
+	on single queue put --lines "$1-batch" <lines
+}
+# A backup with the folder of a lock, as the option --files has stored it.
+write_folder() {
+	start folder
+	on folder init
+	mkdir -p settings/devices
+	seq 30000 >settings/devices/list
+	echo secret >settings/key
+	chmod 600 settings/key
+	ln -s devices/list settings/link
+	"$program" lock --socket "$work/folder.sock" --files "$work/settings" zigbee -- true
+	on folder backup --overwrite "$out/files.backup"
+	crash folder
+}
 # Device shed has got the name cellar, has lost its quorum, and has then put jobs into its outbox.
 write_outbox() {
 	start house
@@ -143,6 +166,11 @@ write_outbox() {
 	on shed queue put --outbox --ordered ordered open
 	on shed queue put --outbox --ordered ordered close
 	on shed queue put --outbox ordered report
+	if has_batches; then
+		printf '%s\n' one two three >lines
+		on shed queue put --outbox --lines batch <lines
+		on shed queue put --outbox batch single
+	fi
 	crash shed
 	store house house
 	store shed shed
@@ -247,6 +275,9 @@ on restored restore --yes "$out/single.backup"
 crash restored
 store restored restored
 
+if has_files_option; then
+	write_folder
+fi
 if has_outbox; then
 	write_outbox
 fi

@@ -76,7 +76,7 @@ func (inv *invocation) showStatus(status api.Status, verbose bool) error {
 		printMembers(inv.stdout, status.Members)
 		fmt.Fprintln(inv.stdout)
 	}
-	return inv.sayValues(status, "answer", "findings", "founding", "members", "locks", "services", "healthy", "warnings", "keys")
+	return inv.sayValues(status, "answer", "findings", "founding", "members", "locks", "services")
 }
 
 // printMembers prints the table of members. Only the leader hears all members, so a follower prints only

@@ -58,7 +58,7 @@ func TestReplacedInvitationNeverReturns(t *testing.T) {
 	for _, a := range c.Agents {
 		a.Proc.Kill()
 		writeFile(t, a.Path("cluster.key"), []byte(leaked))
-		for _, flag := range []string{"--replace-key", "--add", "--if-needed"} {
+		for _, flag := range []string{"--replace-key", "--if-needed"} {
 			a.Fails([]string{"join", flag, "--file", a.Path("cluster.key")}, harness.ExitNo, "has replaced this invitation")
 		}
 	}

@@ -92,7 +92,7 @@ func runAgentOnce(ctx context.Context, o options) (err error) {
 	a := newAgent(o, logger, db, opened)
 	logger.Info("started", "version", release.Version(), "id", opened.Identity.ID, "name", cfg.Name,
 		"cluster", cfg.Cluster, "socket", cfg.Socket, "log_entries", len(opened.Stored.Entries))
-	for _, setting := range cfg.Deprecated.Ignored {
+	for _, setting := range cfg.Obsolete.Ignored {
 		logger.Warn("this setting is obsolete and has no effect; remove it", "setting", setting)
 	}
 	return a.run(ctx, socket)

@@ -118,7 +118,7 @@ func (u upgrade) adoptKey() error {
 	if _, err := os.Stat(u.cfg.KeyFile); !errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	key, err := seal.ReadKeyFile(u.cfg.Deprecated.KeyFile)
+	key, err := seal.ReadKeyFile(u.cfg.Obsolete.KeyFile)
 	if err == nil {
 		return storeKey(u.cfg, key)
 	}

@@ -320,8 +320,8 @@ func TestNewClusterIsNotHealed(t *testing.T) {
 func TestOldKeyIsAdopted(t *testing.T) {
 	cfg := folderOf(t, "623af0f/cluster-a")
 	key := contentOf(t, cfg.KeyFile)
-	cfg.Deprecated.KeyFile = filepath.Join(t.TempDir(), "cluster.key")
-	must(t, os.WriteFile(cfg.Deprecated.KeyFile, []byte(string(key)+seal.NewKey().Text()+"\n"), 0o600))
+	cfg.Obsolete.KeyFile = filepath.Join(t.TempDir(), "cluster.key")
+	must(t, os.WriteFile(cfg.Obsolete.KeyFile, []byte(string(key)+seal.NewKey().Text()+"\n"), 0o600))
 	must(t, os.Remove(cfg.KeyFile))
 	if _, err := InitOffline(cfg, false); !errors.Is(err, errAwaitsMigration) {
 		t.Errorf("init on a former member: %v", err)

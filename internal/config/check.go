@@ -230,3 +230,14 @@ func oneOf(value func(*Config) string, allowed ...string) func(*Config) error {
 		return nil
 	}
 }
+
+func checkMetricsListen(c *Config) error {
+	if c.MetricsListen == "" {
+		return nil
+	}
+	address, err := netip.ParseAddrPort(strings.Replace(c.MetricsListen, "localhost:", "127.0.0.1:", 1))
+	if err != nil || !address.Addr().IsLoopback() {
+		return fmt.Errorf(`%q is not a loopback address with a port, such as "127.0.0.1:7522"`, c.MetricsListen)
+	}
+	return nil
+}

@@ -41,7 +41,7 @@ type Config struct {
 	LogLevel           string // debug, info, warn or error
 	MetricsListen      string // loopback address:port for scrapers; "": none
 
-	Deprecated DeprecatedConfig // derived by Load; not a setting
+	Obsolete Obsolete // derived by Load; not a setting
 }
 
 // UDPConfig has the settings of the UDP transport.

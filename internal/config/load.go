@@ -54,7 +54,7 @@ func (from Source) load(f file) (Config, map[string]string, error) {
 	l := from.apply(f)
 	err := l.finish() // it changes the configuration
 	l.config.NameIsSet = l.origins["name"] != ""
-	l.config.Deprecated = deprecatedOf(from.Host, l.origins)
+	l.config.Obsolete = obsoleteOf(from.Host, l.origins)
 	return l.config, l.origins, err
 }
 

@@ -1,15 +1,12 @@
 package config
 
 import (
-	"fmt"
-	"net/netip"
 	"path/filepath"
 	"slices"
-	"strings"
 )
 
-// DeprecatedConfig has what only a configuration for release 0.1 needs.
-type DeprecatedConfig struct {
+// Obsolete has what is needed to open the settings that were stored for release 0.1.
+type Obsolete struct {
 	// KeyFile is the default path of the cluster key in that release; "" if key_file is set.
 	KeyFile string
 	// Ignored has the obsolete settings that were given, each with its origin.
@@ -31,8 +28,8 @@ func obsolete(key string) Setting {
 // Accepted returns all settings that a source may have.
 func Accepted() []Setting { return slices.Concat(Settings, obsoleteSettings) }
 
-func deprecatedOf(h Host, origins map[string]string) DeprecatedConfig {
-	var d DeprecatedConfig
+func obsoleteOf(h Host, origins map[string]string) Obsolete {
+	var d Obsolete
 	if file := h.ConfigFile(); file != "" && origins["key_file"] == "" {
 		d.KeyFile = filepath.Join(filepath.Dir(file), keyName)
 	}
@@ -42,15 +39,4 @@ func deprecatedOf(h Host, origins map[string]string) DeprecatedConfig {
 		}
 	}
 	return d
-}
-
-func checkMetricsListen(c *Config) error {
-	if c.MetricsListen == "" {
-		return nil
-	}
-	address, err := netip.ParseAddrPort(strings.Replace(c.MetricsListen, "localhost:", "127.0.0.1:", 1))
-	if err != nil || !address.Addr().IsLoopback() {
-		return fmt.Errorf(`%q is not a loopback address with a port, such as "127.0.0.1:7522"`, c.MetricsListen)
-	}
-	return nil
 }

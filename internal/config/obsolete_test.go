@@ -14,15 +14,14 @@ func TestConfigurationOfFirstRelease(t *testing.T) {
 	}
 	c, _, err := Load(Source{
 		Host: Host{Name: "attic", Root: true, Env: map[string]string{"EDGERAFT_LIMITS_WATCH_HISTORY_EVENTS": "9"}},
-		File: file, Flags: map[string]string{"mqtt.max_packet": "2000"},
+		File: file,
 	})
 	want := []string{
 		file + " line 2: flash.commit_window",
 		"EDGERAFT_LIMITS_WATCH_HISTORY_EVENTS: limits.watch_history_events",
-		"--mqtt-max-packet: mqtt.max_packet",
 	}
-	if err != nil || !slices.Equal(c.Deprecated.Ignored, want) || c.Deprecated.KeyFile != "/etc/edgeraft/cluster.key" {
-		t.Errorf("got %q, %v", c.Deprecated, err)
+	if err != nil || !slices.Equal(c.Obsolete.Ignored, want) || c.Obsolete.KeyFile != "/etc/edgeraft/cluster.key" {
+		t.Errorf("got %q, %v", c.Obsolete, err)
 	}
 	for _, c.MetricsListen = range []string{":7522", "0.0.0.0:7522", "127.0.0.1"} {
 		if c.Validate() == nil {

@@ -8,7 +8,7 @@ import (
 )
 
 func TestServeScrapesHidesTheState(t *testing.T) {
-	s := serve(t, limits{}, DefaultHistoryBytes)
+	s := serve(t, limits{}, 1<<20)
 	s.fill(1)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -31,13 +31,5 @@ func TestServeScrapesHidesTheState(t *testing.T) {
 	stop()
 	if err := <-done; err != nil {
 		t.Error(err)
-	}
-}
-
-func TestHistoryNext(t *testing.T) {
-	s := serve(t, limits{}, DefaultHistoryBytes)
-	s.fill(2)
-	if next := s.history.Next(); next != 3 {
-		t.Errorf("Next is %d after two changes", next)
 	}
 }
