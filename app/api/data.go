@@ -79,7 +79,7 @@ const (
 )
 
 // WarningDataAwaited names the device for which a takeover waits. It is no finding, but becomes the Detail of the
-// Service. It travels as a warning because an agent of an earlier release refuses a report with an unknown field.
+// Service.
 const WarningDataAwaited = "data_awaited"
 
 // TopicPresence is the topic of a call to a program that the agent of that device answers by itself, with a

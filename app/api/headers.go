@@ -39,9 +39,9 @@ const HeaderEphemeral = "Edgeraft-Ephemeral"
 const HeaderNoLeader = "Edgeraft-No-Leader"
 
 // HeaderLeaving is "true" in each renewal and watch of a worker that is stopping. It may give its job back, so these
-// calls let no other job pass. Unlike a parameter, a header is not refused by an agent of release 0.5.
+// calls let no other job pass.
 const HeaderLeaving = "Edgeraft-Leaving"
 
 // HeaderTimeout says how long a call may wait for the cluster, if it has no parameter timeout. It may exceed the limit
-// of that parameter, and no route refuses it. Streams and the agents of release 0.6 ignore it.
+// of that parameter, and no route refuses it. Streams ignore it.
 const HeaderTimeout = "Edgeraft-Timeout"

@@ -8,7 +8,7 @@ type ServiceSpec struct {
 	Units      []string `json:"units,omitempty"`       // systemd services, in the order of their start
 	Compose    string   `json:"compose,omitempty"`     // path of a Compose file; its project starts after the units
 	ComposeSum string   `json:"compose_sum,omitempty"` // checksum of that file and its override file
-	Files      []string `json:"files,omitempty"`       // small folders that move with the service
+	Files      []string `json:"files,omitempty"`       // folders of the removed option --files; no device runs such a service
 	Data       []string `json:"data,omitempty"`        // folders that the standbys copy
 	Exclude    []string `json:"exclude,omitempty"`     // patterns for the files that Data leaves out
 	Check      string   `json:"check,omitempty"`       // health check: a URL or a shell command

@@ -207,9 +207,6 @@ func (inv *invocation) agreeToRestore(ctx context.Context, status api.Status, h 
 		fmt.Fprintln(out, "The same goes for these queue jobs:")
 		printQueues(out, status.Queues)
 	}
-	if len(status.Locks) > 0 {
-		fmt.Fprintln(out, "If a service uses --files, restart it afterwards: it then gets the files of the backup, and its own are moved aside.")
-	}
 	if yes {
 		return nil
 	}

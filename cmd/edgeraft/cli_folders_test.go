@@ -23,7 +23,6 @@ func TestFoldersOfTheAgentAreRefused(t *testing.T) {
 	env := []string{"EDGERAFT_DATA_DIR=" + dataDir, "EDGERAFT_SOCKET=" + filepath.Join(card, "s")}
 	for _, folder := range []string{dataDir, card, link} {
 		for _, args := range [][]string{
-			{"lock", "--try", "--files", folder, "x", "--", "true"},
 			{"lock", "--try", "--data", folder, "x", "--", "true"},
 			{"sync", folder},
 		} {

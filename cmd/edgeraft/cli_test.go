@@ -140,7 +140,7 @@ func TestCommandLines(t *testing.T) {
 			"To see the invitation again, and to let devices join later: sudo edgeraft invite\n"},
 		{name: "init as JSON", line: "init --json", stdout: `{"cluster_id":"c-id","key":"er1-secret"}` + "\n"},
 		{name: "join with a bad invitation", line: "join", stdin: "er1-nonsense", code: 2, stderr: "edgeraft join: "},
-		{name: "join with an argument", line: "join er1-x", code: 2, stderr: "warning: other users"},
+		{name: "join with an argument", line: "join er1-x", code: 2, stderr: "takes no arguments"},
 		{name: "a bad timeout", line: "get door --timeout 0s", code: 2, stderr: "--timeout must be more than 0"},
 		{name: "an unknown flag", line: "get door --colour", code: 2, stderr: "See: edgeraft get --help"},
 		{name: "an unknown configuration file", line: "get door --config /no/such", code: 2, stderr: "read the configuration: open /no/such"},

@@ -336,35 +336,15 @@ func TestDataCommands(t *testing.T) {
 	prints(voter, "stop it there first", "data", "forget", "ledger")
 }
 
-// The device that converts the folder has never had its files.
-func TestFilesBecomeData(t *testing.T) {
+func TestEmptyBeginningReplacesNoRealFiles(t *testing.T) {
 	t.Parallel()
 	c := harness.NewFolders(t, 2)
 	one := c.Agents[0]
 	two := c.Agents[1]
-	one.Must("lock", "--files", c.Dirs[one], "notes", "--", "sh", "-c", `echo milk >"$0/list"`, c.Dirs[one])
-	name := "notes"
+	const name = "fresh"
 	c.Args = func(a *harness.Agent) []string {
 		return []string{"lock", "--restart", "--data", c.Dirs[a], name, "--", "sleep", "1000"}
 	}
-	runSync(c, two)
-	awaitHolder(c, name, 0, two)
-	prints(one, "notes", "files")
-	runSync(c, one)
-	awaitHolder(c, name, 0, one, two)
-	lab.Eventually(t, "the cluster drops its copy", time.Minute, func() error {
-		if out := one.Must("files", "--json"); strings.Contains(out, "notes") {
-			return errors.New(out)
-		}
-		return nil
-	})
-	if got := folderContent(c, two, false); got["list"] != "milk\n" {
-		t.Errorf("the program runs on %v", got)
-	}
-
-	// A program that began with nothing does not replace real files.
-	name = "fresh"
-	c.Dirs = map[*harness.Agent]string{one: t.TempDir(), two: t.TempDir()}
 	if err := os.WriteFile(c.Dirs[two]+"/real", []byte("years"), 0o644); err != nil {
 		t.Fatal(err)
 	}

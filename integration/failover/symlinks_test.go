@@ -29,7 +29,6 @@ func TestRootFollowsNoLinkOfAUser(t *testing.T) {
 	home := top + "/home/"
 
 	a.Expect(2, refusal, "sync", home+"dir")
-	a.Expect(2, refusal, "lock", "--files", home+"dir", "l", "--", "true")
 	a.Expect(2, refusal, "lock", "--data", home+"dir", "l", "--", "true")
 	a.Expect(2, refusal, "lock", "--data", home+"data", "l", "--", "true") // its journal
 	a.Expect(1, refusal, "backup", "--overwrite", home+"file")

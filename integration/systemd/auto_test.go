@@ -119,7 +119,7 @@ func TestAutoData(t *testing.T) {
 		const add = "edgeraft service add media --compose /srv/media "
 		first.refuses(add+"--data /var/lib/docker/volumes", "belongs to Docker")
 		first.refuses(add+"--data /var/log", "belongs to the system")
-		first.refuses("edgeraft lock --files /var/lib/edgeraft x -- true", "belongs to this device")
+		first.refuses("edgeraft lock --data /var/lib/edgeraft x -- true", "belongs to this device")
 		first.Says(add+"--data auto",
 			" --data=/var/lib/docker/volumes/media_data/_data --data=/usr/local/shop ", "has chosen /srv/media/scans$,", "/srv/media/mail stays behind",
 			"/mnt/nas/movies stays behind, because other devices may share",

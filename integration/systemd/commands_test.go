@@ -74,8 +74,8 @@ func (s *Site) refusals() {
 		"edgeraft":                       "belongs to edgeraft itself",
 		"shop":                           "--compose FILE",
 		"redis-server --ttl 1":           "election timeouts",
-		"redis-server --files /srv/none": "there is no folder",
-		"redis-server --files /etc":      "overlaps",
+		"redis-server --data /srv/none":  "there is no folder",
+		"redis-server --data /etc":       "overlaps",
 		"redis-server --check tcp://x":   "invalid URL",
 		"redis-server --ip 10.77.0.4/24": "another device has this address",
 	} {
@@ -150,12 +150,12 @@ func (s *Site) stopAndStart() {
 func (s *Site) redefine() {
 	one, two, three := s.Machines[0], s.Machines[1], s.Machines[2]
 	one.Says("edgeraft service move wiki device-1 && echo A >/srv/a/a && echo B >/srv/b/b")
-	one.Says("edgeraft service add wiki --files /srv/a && edgeraft service add wiki --files /srv/b", "--files=/srv/a --files=/srv/b")
-	one.Soon("edgeraft service status wiki", "device-2: not ready: the definition has changed (folders)")
+	one.Says("edgeraft service add wiki --data /srv/a && edgeraft service add wiki --data /srv/b", "--data=/srv/a --data=/srv/b")
+	one.Soon("edgeraft service status wiki", "device-2: not ready: the definition has changed (data)")
 	three.Soon("edgeraft service", "/srv/b")
 	s.Holder("wiki", one, three)
 	three.Says("edgeraft service move wiki device-3 && echo /srv/a/* /srv/b/* $(cat /srv/a/a /srv/b/b)", "/srv/a/a /srv/b/b A B")
-	three.Says("edgeraft service add wiki --files=")
+	three.Says("edgeraft service add wiki --data=")
 	s.On([]*Machine{one, two, two}, "edgeraft service add wiki") // two at once wait for each other
 }
 

@@ -45,7 +45,7 @@
 //	data/saved      restore points and kept states
 //	data/export     `data export`
 //	data/intake     the checks and owners of `data import`
-//	data/filesync   copies the small folders of --files through Raft
+//	data/filesync   copies the small folders of `sync` through Raft
 //
 // The packages in compat read and run what only earlier releases made.
 package failover

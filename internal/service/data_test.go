@@ -76,7 +76,6 @@ func TestInvalidData(t *testing.T) {
 	for _, s := range []Spec{
 		{Data: []string{"relative"}},
 		{Data: []string{"/a", "/a/b"}},
-		{Data: []string{"/a"}, Files: []string{"/a/b"}},
 		{Data: []string{"/a"}, Exclude: []string{"["}},
 		{Data: []string{"/a"}, MaxLossMS: -1},
 		{Exclude: []string{"*.log"}},
@@ -86,5 +85,15 @@ func TestInvalidData(t *testing.T) {
 		if Validate(s) == nil {
 			t.Errorf("%+v is accepted", s)
 		}
+	}
+}
+
+func TestDefinitionWithFilesIsRefusedWithItsCure(t *testing.T) {
+	err := RefuseFiles(Spec{Name: "wiki", Files: []string{"/srv/a", "/srv/my files"}})
+	if want := "sudo edgeraft service add wiki --data /srv/a --data '/srv/my files'"; err == nil || !strings.HasSuffix(err.Error(), want) {
+		t.Errorf("%v, want %s", err, want)
+	}
+	if err := RefuseFiles(Spec{Name: "wiki", Data: []string{"/srv/a"}}); err != nil {
+		t.Error(err)
 	}
 }

@@ -2,5 +2,5 @@
 // (Status), which every device derives from the same reports (Assessor).
 //
 // Package catalog keeps the definitions and the reports in the agent, and package filestatus reads the reports about
-// --files. The agent runs no service. The packages below internal/failover do that, as clients of its socket.
+// synced folders. The agent runs no service. The packages below internal/failover do that, as clients of its socket.
 package service

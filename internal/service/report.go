@@ -9,7 +9,7 @@ import (
 )
 
 // SupervisorGeneration grows with each release whose supervisor follows options or avoids faults that the one
-// before does not. The supervisors up to release 0.4 report none.
+// before does not.
 const SupervisorGeneration = 3
 
 // Limits of a report, which all devices receive.

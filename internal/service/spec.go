@@ -63,7 +63,7 @@ func Validate(s Spec) error {
 			return fmt.Errorf("%s is named twice", unit)
 		}
 	}
-	paths := Folders(s)
+	paths := slices.Concat(s.Files, s.Data)
 	for link, target := range s.DataLinks {
 		paths = append(paths, link, target)
 	}
@@ -95,8 +95,8 @@ func Conflict(s, other Spec) error {
 			shared = unit
 		}
 	}
-	for _, folder := range Folders(s) {
-		if slices.ContainsFunc(Folders(other), func(theirs string) bool { return fspath.Overlap(folder, theirs) }) {
+	for _, folder := range s.Data {
+		if slices.ContainsFunc(other.Data, func(theirs string) bool { return fspath.Overlap(folder, theirs) }) {
 			shared = folder
 		}
 	}
@@ -181,7 +181,6 @@ func Flags(s Spec) (flags []string) {
 		flag("compose", s.Compose)
 	}
 	flag("check", s.Check)
-	flag("files", s.Files...)
 	flag("data", s.Data...)
 	flag("exclude", s.Exclude...)
 	if s.MaxLossMS != 0 {

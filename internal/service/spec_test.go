@@ -7,7 +7,7 @@ import (
 )
 
 func wiki(change func(*Spec)) Spec {
-	s := Spec{Name: "wiki", Units: []string{"postgresql@15-main.service"}, Files: []string{"/srv/wiki"}, Address: "10.0.0.5/24"}
+	s := Spec{Name: "wiki", Units: []string{"postgresql@15-main.service"}, Data: []string{"/srv/wiki"}, Address: "10.0.0.5/24"}
 	change(&s)
 	return s
 }
@@ -26,7 +26,7 @@ func TestValidate(t *testing.T) {
 		"a supervisor":          func(s *Spec) { s.Units = []string{SupervisorUnit("x")} },
 		"a unit twice":          func(s *Spec) { s.Units = []string{"x.service", "x.service"} },
 		"nothing to run":        func(s *Spec) { s.Units = nil },
-		"a relative folder":     func(s *Spec) { s.Files = []string{"data"} },
+		"a relative folder":     func(s *Spec) { s.Data = []string{"data"} },
 		"a disguised folder":    func(s *Spec) { s.Files = []string{"/srv/../etc"} },
 		"a carriage return":     func(s *Spec) { s.Check = "/bin/ok\r" },
 		"stopped and pinned":    func(s *Spec) { s.Stopped, s.PinnedTo = true, "a" },
@@ -50,14 +50,14 @@ func TestTooManyLinksAreNamed(t *testing.T) {
 func TestConflict(t *testing.T) {
 	for shared, other := range map[string]Spec{
 		"postgresql": {Units: []string{"postgresql@15-main.service"}},
-		"/srv/wiki":  {Files: []string{"/srv"}},
+		"/srv/wiki":  {Data: []string{"/srv"}},
 		"10.0.0.5":   {Address: "10.0.0.5/16"},
 	} {
 		if err := Conflict(wiki(unchanged), other); err == nil || !strings.Contains(err.Error(), shared) {
 			t.Errorf("%s: %v", shared, err)
 		}
 	}
-	if err := Conflict(wiki(unchanged), Spec{Files: []string{"/srv/wiki2"}, Address: "10.0.0.50/24"}); err != nil {
+	if err := Conflict(wiki(unchanged), Spec{Data: []string{"/srv/wiki2"}, Address: "10.0.0.50/24"}); err != nil {
 		t.Error(err)
 	}
 }

@@ -5,7 +5,6 @@ import (
 )
 
 // WaitsFor is in the detail of a service of which a part waits for a person. The command for that person follows.
-// Releases up to 0.5 look for these words.
 const WaitsFor = "waits for `"
 
 // AwaitsPerson reports whether the holder of a service leaves its start to a person.

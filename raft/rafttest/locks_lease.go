@@ -136,9 +136,9 @@ func (l *leaseLoop) carryOut(action shipped.Action) {
 		l.answerIn(l.workTime(), shipped.Prepared{Err: l.mishap(50)})
 	case shipped.Approach:
 		l.answerIn(1, shipped.Approached{Near: w.rng.Chance(300)})
-	case shipped.Save:
+	case shipped.ReadRevision:
 		l.mustHaveEnded("saves the files")
-		l.answerIn(l.workTime(), shipped.Saved{})
+		l.answerIn(l.workTime(), shipped.RevisionRead{})
 	case shipped.Send:
 		l.answerIn(l.workTime(), shipped.Sent{})
 

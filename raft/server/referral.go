@@ -7,8 +7,7 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// Referral is the answer of a member to a device that asks to join. The members have no roles, and releases up
-// to 0.5 send no names.
+// Referral is the answer of a member to a device that asks to join. The members have no roles.
 type Referral struct {
 	From raft.Member
 	// Leader is zero if From knows no leader.

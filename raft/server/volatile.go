@@ -11,8 +11,7 @@ import (
 // voter, and it is a voter again after each boot from a read-only card. Server.counts decides whether such a voter
 // counts. A cluster without any durable voter has nothing to protect, and follows the usual rules.
 
-// noteStorage reads the kind of storage from a message of a member. Earlier releases leave the kind out of Join and
-// JoinAnswer, and correct that with their next message.
+// noteStorage reads the kind of storage from a message of a member.
 func (s *Server) noteStorage(m raft.Message) {
 	if m.Cluster == s.core.State().Cluster && s.isMember(m.From) {
 		s.peer(m.From).volatile = m.Volatile

@@ -90,7 +90,7 @@ func Sum(spec service.Spec) (string, error) {
 		}
 		sum.Write(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")))
 	}
-	if spec.Project != nil { // so that an earlier release, which would start it in another way, refuses it
+	if spec.Project != nil { // stored definitions have this part in their sums
 		text, _ := json.Marshal(spec.Project) // texts always encode
 		sum.Write(text)
 	}

@@ -146,8 +146,9 @@ func TestCommands(t *testing.T) {
 			a.runOn("kitchen")
 			a.wiki.State = api.ServiceStarting
 			a.wiki.Detail = service.WaitsFor + "up`"
+			a.wiki.Cause = api.CauseAwaitsPerson
 		}), "has that data now, on kitchen: waits for `up`", "kitchen"},
-		"restore, waits beside failed ones": {func(a *fakeAgent) { failed(a); a.wiki.Detail = service.WaitsFor }, restoreTo(func(a *fakeAgent) { a.wiki.Token++; a.wiki.State = api.ServiceStarting }), "has that data now, on kitchen", "kitchen"},
+		"restore, waits beside failed ones": {func(a *fakeAgent) { failed(a); a.wiki.Cause = api.CauseAwaitsPerson }, restoreTo(func(a *fakeAgent) { a.wiki.Token++; a.wiki.State = api.ServiceStarting }), "has that data now, on kitchen", "kitchen"},
 		"restore, failed":                   {failed, restore, "runs on that data, on kitchen", "kitchen"},
 		"remove the only copy":              {func(a *fakeAgent) { a.wiki.Spec.Data = []string{"/srv"} }, removeKitchen, "does not start on attic or cellar", "kitchen"},
 	} {

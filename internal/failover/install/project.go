@@ -141,7 +141,7 @@ func (d *draft) weigh(changes compose.Changes) error {
 
 // lookAtImages compares the images with those that have used the data.
 func (d *draft) lookAtImages(ctx context.Context) error {
-	if d.Spec.Compose == "" || len(service.Folders(d.Spec)) == 0 {
+	if d.Spec.Compose == "" || len(d.Spec.Data) == 0 {
 		d.Spec.Images = nil
 		return nil
 	}

@@ -103,7 +103,7 @@ type (
 		// Late marks a renewal whose answer may come after the deadline. See lock.Agent.RenewLate.
 		Late bool
 	}
-	// Prepare puts the files and the data in place. It is concurrent. Again says that they were already in place under
+	// Prepare puts the data in place. It is concurrent. Again says that it was already in place under
 	// this token. Survivor says that a paused program has them open. Pinned says that a pin stands in for the cluster.
 	Prepare struct{ Again, Survivor, Pinned bool }
 	// Start gives the device the virtual IP, and starts the program.
@@ -116,8 +116,8 @@ type (
 	Assess struct{}
 	// Approach asks whether a device lacks so little of the data that the program may stop for a move to that device.
 	Approach struct{ Device string }
-	// Save stores the program's synced files in the cluster.
-	Save struct{}
+	// ReadRevision asks for the revision under which the program has ended.
+	ReadRevision struct{}
 	// Send sends the last version of the data to the standbys. It is concurrent. Without Leased the driver must not
 	// wait for the standbys, because one of them may already have the lock.
 	Send struct{ Leased bool }
@@ -170,7 +170,7 @@ func (Prepare) action()       {}
 func (Start) action()         {}
 func (Assess) action()        {}
 func (Approach) action()      {}
-func (Save) action()          {}
+func (ReadRevision) action()  {}
 func (Send) action()          {}
 func (Pin) action()           {}
 func (StorePin) action()      {}

@@ -139,8 +139,8 @@ type (
 	Assessed struct{ Fit bool }
 	// Approached answers Approach.
 	Approached struct{ Near bool }
-	// Saved answers Save. Revision is as in Surveyed.
-	Saved struct{ Revision string }
+	// RevisionRead answers ReadRevision. Revision is as in Surveyed.
+	RevisionRead struct{ Revision string }
 	// Sent answers Send.
 	Sent struct{}
 	// Pinned answers Pin.
@@ -173,7 +173,7 @@ func (Prepared) event()      {}
 func (Started) event()       {}
 func (Assessed) event()      {}
 func (Approached) event()    {}
-func (Saved) event()         {}
+func (RevisionRead) event()  {}
 func (Sent) event()          {}
 func (Pinned) event()        {}
 func (PinChanged) event()    {}

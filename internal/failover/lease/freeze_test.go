@@ -47,7 +47,6 @@ func TestPausedProgramIsKilledWithoutAThaw(t *testing.T) {
 		"a stop":           func(s *scene) { s.send(Stop{errTest}) },
 		// MaxPause counts from the guard's time, which is 500 ms after the pause has begun.
 		"too long":          func(s *scene) { s.pass(MaxPause + 500) },
-		"an earlier agent":  func(s *scene) { s.send(Beat{}, Renewed{Reply: Reply{errTest, api.CodeBadRequest}}) },
 		"the freeze failed": func(s *scene) { s.send(FreezeFailed{errTest}) },
 	} {
 		t.Run(name, func(t *testing.T) {

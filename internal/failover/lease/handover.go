@@ -6,10 +6,10 @@ import "errors"
 type handoverStep uint8
 
 const (
-	// The step cancelling waits for the end of a Prepare, because files that are half in place must not be saved.
+	// The step cancelling waits for the end of a Prepare, because data that is half in place must not be sent.
 	cancelling handoverStep = iota
-	// The step saving waits for Saved.
-	saving
+	// The step readingRevision waits for RevisionRead.
+	readingRevision
 	// The step sending waits for Sent. The lock is still renewed, so that no standby starts without the last changes.
 	sending
 	// The step settling waits for the open renewal and the open request about the pin. A pin that is being stored
@@ -48,8 +48,8 @@ func (m *Machine) endRenewals() {
 func (m *Machine) continueHandover() {
 	switch h := &m.holding.handover; {
 	case h.step == cancelling && m.holding.files != fetching:
-		h.step = saving
-		m.ask(Save{})
+		h.step = readingRevision
+		m.ask(ReadRevision{})
 	case h.step == sending && !h.unleased && !m.isStillExclusive():
 		h.unleased = true
 		m.do(StopSending{})
@@ -66,7 +66,7 @@ func (m *Machine) isStillExclusive() bool {
 	return !m.pin.forced && !m.holding.renewal.ended && m.now < m.holding.renewal.exclusiveUntil
 }
 
-func (m *Machine) saved(revision string) {
+func (m *Machine) revisionRead(revision string) {
 	m.policy.revision = revision
 	if !m.cfg.Data {
 		m.settle()

@@ -13,8 +13,8 @@ func TestOneRun(t *testing.T) {
 	s.pass(second).send(Renewed{}).is(Preparing)
 	s.send(Prepared{}).is(Starting).does(Start{Term: Term{KillAt: asked + 7500, Deadline: asked + 8000}})
 	s.send(Started{}, Progressed{Up: true}).does(Watchdog{At: asked + 7500}, Report{State: api.ServiceRunning, Token: 7})
-	s.send(Exited{Code: 3}).is(HandingOver).does(DropAddress{}, Watchdog{}, Save{})
-	s.send(Saved{}).is(Releasing).does(Cancel{}, Release{Token: 7})
+	s.send(Exited{Code: 3}).is(HandingOver).does(DropAddress{}, Watchdog{}, ReadRevision{})
+	s.send(RevisionRead{}).is(Releasing).does(Cancel{}, Release{Token: 7})
 	s.send(Released{}).finishes(3, nil)
 }
 
@@ -28,7 +28,7 @@ func TestProgramEndsWithoutRenewals(t *testing.T) {
 	s.pass(1).is(Killing).does(Kill{}).doesNo(Watchdog{})
 	s.pass(ttl / guardShare).does(KillUnguarded{})
 	s.pass(10 * ttl).is(Killing)
-	s.send(Exited{Code: 137}, Saved{}, Released{}).finishes(137, ErrLost)
+	s.send(Exited{Code: 137}, RevisionRead{}, Released{}).finishes(137, ErrLost)
 }
 
 func TestSureKillNeedsNoWatchdog(t *testing.T) {
@@ -40,7 +40,7 @@ func TestLockIsRenewedDuringAStop(t *testing.T) {
 	s.send(Stop{errTest}).is(Stopping).does(Terminate{}).doesNo(Silence{})
 	s.passRenewed(2 * second).does(Extend{Term{KillAt: s.clock + 7500, Deadline: s.clock + 8000}})
 	s.pass(second).is(Killing)
-	s.send(Exited{Code: 137}, Saved{}).does(Reserve{}, Release{Token: 7})
+	s.send(Exited{Code: 137}, RevisionRead{}).does(Reserve{}, Release{Token: 7})
 	s.send(Released{}).finishes(137, nil)
 }
 
@@ -62,21 +62,21 @@ func TestRenewalDuringTheStartCounts(t *testing.T) {
 
 func TestFilesAreSavedAfterTheirFetchHasEnded(t *testing.T) {
 	s := newScene(t, Config{Data: true})
-	s.send(Begin{}, Surveyed{}, Acquired{Lock: boiler}, Renewed{}, Stop{errTest}).is(HandingOver).does(Cancel{}).doesNo(Save{})
-	s.send(Prepared{}).does(Save{}).doesNo(Start{})
-	s.send(Saved{}).does(Send{Leased: false})
+	s.send(Begin{}, Surveyed{}, Acquired{Lock: boiler}, Renewed{}, Stop{errTest}).is(HandingOver).does(Cancel{}).doesNo(ReadRevision{})
+	s.send(Prepared{}).does(ReadRevision{}).doesNo(Start{})
+	s.send(RevisionRead{}).does(Send{Leased: false})
 	s.send(Sent{}, Released{}).finishes(neverStarted, nil)
 }
 
 func TestLastVersionIsSentWhileTheLeaseLasts(t *testing.T) {
 	s := running(t, Config{Data: true})
 	// The program is dead after 80 % of the TTL, but no other device gets the lock before the whole TTL.
-	s.pass(ttl*8/10).send(Exited{}, Saved{}).does(Send{Leased: true})
+	s.pass(ttl*8/10).send(Exited{}, RevisionRead{}).does(Send{Leased: true})
 	s.passRenewed(2*ttl).doesNo(StopSending{}, Release{})
 	s.pass(ttl).does(StopSending{})
 
-	running(t, Config{Data: true}).pass(ttl).send(Exited{}, Saved{}).does(Send{Leased: false})
-	running(t, Config{Data: true}).send(Beat{}, Renewed{Reply: lost}, Exited{}, Saved{}).does(Send{Leased: false})
+	running(t, Config{Data: true}).pass(ttl).send(Exited{}, RevisionRead{}).does(Send{Leased: false})
+	running(t, Config{Data: true}).send(Beat{}, Renewed{Reply: lost}, Exited{}, RevisionRead{}).does(Send{Leased: false})
 }
 
 func TestProgramRunsUntilItsSuccessorIsNear(t *testing.T) {
@@ -87,7 +87,7 @@ func TestProgramRunsUntilItsSuccessorIsNear(t *testing.T) {
 	s.send(Approached{}, Beat{}, Renewed{}).does(Log{"the move was cancelled, because the standby has not caught up; the program keeps running"})
 	s.pass(second).doesNo(Approach{})
 	s.send(Beat{}, moving, Approached{Near: true}).is(Stopping)
-	s.send(Exited{}, Saved{}, Sent{}, Released{}).finishes(0, ErrMoved)
+	s.send(Exited{}, RevisionRead{}, Sent{}, Released{}).finishes(0, ErrMoved)
 }
 
 func TestMoveComesBeforeTheStart(t *testing.T) {
@@ -99,22 +99,22 @@ func TestFailedDataOrAddressStopsTheProgram(t *testing.T) {
 	running(t, Config{}).send(AddressFailed{errTest}).is(Stopping)
 	s := running(t, Config{Data: true})
 	s.send(Beat{}, Renewed{DataFailure: errTest}).is(Stopping)
-	s.send(Exited{}, Saved{}, Sent{}, Released{}).finishes(0, errTest)
+	s.send(Exited{}, RevisionRead{}, Sent{}, Released{}).finishes(0, errTest)
 }
 
 func TestJobIsRecordedBeforeTheRelease(t *testing.T) {
 	s := running(t, Config{Job: true})
-	s.passRenewed(2*second).send(Exited{}, Saved{}).does(Record{Took: 2 * second}).doesNo(Release{})
+	s.passRenewed(2*second).send(Exited{}, RevisionRead{}).does(Record{Took: 2 * second}).doesNo(Release{})
 	s.send(Recorded{}, Released{}).finishes(0, nil)
 
-	running(t, Config{Job: true}).send(Exited{Code: 127, Err: errTest}, Saved{}, Released{}).doesNo(Record{}).finishes(127, errTest)
-	running(t, Config{Job: true}).pass(ttl).send(Exited{}, Saved{}, Released{}).doesNo(Record{}).is(Waiting)
+	running(t, Config{Job: true}).send(Exited{Code: 127, Err: errTest}, RevisionRead{}, Released{}).doesNo(Record{}).finishes(127, errTest)
+	running(t, Config{Job: true}).pass(ttl).send(Exited{}, RevisionRead{}, Released{}).doesNo(Record{}).is(Waiting)
 }
 
 func TestStopForTheDataIsNoLossOfTheLock(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		s := running(t, Config{Name: "boiler", Data: true, Restart: restart})
-		s.send(Beat{}, Renewed{DataFailure: errTest}, Exited{}, Saved{}, Sent{}, Released{})
+		s.send(Beat{}, Renewed{DataFailure: errTest}, Exited{}, RevisionRead{}, Sent{}, Released{})
 		if restart {
 			s.does(Log{"boiler: the program was stopped: " + errTest.Error() + "; waits for the lock again"})
 		} else {

@@ -53,14 +53,14 @@ type State uint8
 const (
 	Waiting     State = iota // The device waits for the lock.
 	Confirming               // The device waits for the first renewal.
-	Preparing                // Files and data are put in place.
+	Preparing                // The data is put in place.
 	Starting                 // The virtual IP is added, and the program is started.
 	Running                  // The program has been started.
 	Paused                   // The program is frozen until a renewal succeeds.
 	Backoff                  // The program waits for its restart.
 	Stopping                 // The program has got SIGTERM.
 	Killing                  // The program has got SIGKILL.
-	HandingOver              // Files and data leave the device.
+	HandingOver              // The data leaves the device.
 	Releasing                // The lock is freed.
 	Done                     // Finish has been returned.
 )
@@ -186,8 +186,8 @@ func (m *Machine) handle(e Event) {
 		m.exited(e)
 	case Assessed:
 		m.assessed(e.Fit)
-	case Saved:
-		m.saved(e.Revision)
+	case RevisionRead:
+		m.revisionRead(e.Revision)
 	case Sent:
 		m.sent()
 	case Recorded:

@@ -24,7 +24,7 @@ func TestPinStandsInForRenewalsWithoutAnswer(t *testing.T) {
 	}
 	s.send(AddressFailed{errTest}).is(Running)
 	s.send(Exited{}, Assessed{Fit: false}).is(Backoff)
-	s.send(Stop{errTest}, Saved{}).doesNo(Release{}).finishes(0, nil)
+	s.send(Stop{errTest}, RevisionRead{}).doesNo(Release{}).finishes(0, nil)
 }
 
 func TestUnpinFollowsARenewalAfterThePinIsForgotten(t *testing.T) {
@@ -39,7 +39,7 @@ func TestPinIsLostOnlyIfTheClusterRefusesIt(t *testing.T) {
 	s := pinned(t)
 	s.send(Beat{}, Renewed{Reply: lost}, Pinned{noAnswer}).is(Running)
 	s.send(Beat{}, Renewed{Reply: lost}, Pinned{lost}).is(Killing)
-	s.send(Exited{}, Saved{}, Pinned{lost}).is(Waiting).does(ForgetPin{})
+	s.send(Exited{}, RevisionRead{}, Pinned{lost}).is(Waiting).does(ForgetPin{})
 	s.send(PinChanged{}).does(Survey{Wait: MaxWait})
 }
 
@@ -52,7 +52,7 @@ func TestStoredPinStartsAloneAfterTwoTTLs(t *testing.T) {
 
 func TestReleaseWaitsForTheStoreOfAPin(t *testing.T) {
 	s := running(t, Config{Pins: true})
-	s.send(Beat{}, wanted, Pinned{}, Exited{}, Saved{}).is(HandingOver)
+	s.send(Beat{}, wanted, Pinned{}, Exited{}, RevisionRead{}).is(HandingOver)
 	s.send(PinChanged{}).doesNo(Release{}).finishes(0, nil)
 }
 
@@ -70,7 +70,7 @@ func TestForcedPinNeedsNoCluster(t *testing.T) {
 		s.pass(second).send(Beat{}, alone).is(Running).doesNo(Pin{}, ForgetPin{})
 	}
 	s.send(Stop{errTest}).is(Stopping)
-	s.send(Exited{}, Saved{}).does(Send{Leased: false})
+	s.send(Exited{}, RevisionRead{}).does(Send{Leased: false})
 	s.send(Sent{}).doesNo(Release{}).finishes(0, nil)
 }
 

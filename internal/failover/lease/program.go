@@ -11,7 +11,7 @@ import (
 // The guard must kill the program within one part in guardShare of the lease. Otherwise the driver does it.
 const guardShare = 20
 
-// files is the state of the files and the data under one token.
+// files is the state of the data's files under one token.
 type files uint8
 
 const (
@@ -27,7 +27,7 @@ type restart struct {
 	// result is the error with which the holding ends if the program does not start here again. nil stands for
 	// endReason.
 	result error
-	// unprepared means that the files or the data could not be put in place.
+	// unprepared means that the data could not be put in place.
 	unprepared bool
 }
 

@@ -27,7 +27,7 @@ func TestPersonEndsThePauseBeforeARestart(t *testing.T) {
 }
 
 func TestCtrlCEndsTheRestarts(t *testing.T) {
-	running(t, Config{Restart: true}).send(Exited{Code: 130, Final: true}, Saved{}, Released{}).finishes(130, nil)
+	running(t, Config{Restart: true}).send(Exited{Code: 130, Final: true}, RevisionRead{}, Released{}).finishes(130, nil)
 }
 
 func TestHungProgramIsKilledAndRestarted(t *testing.T) {
@@ -82,7 +82,7 @@ func TestDeviceWithAFailingPartIsNoReadyStandbyAfterAMove(t *testing.T) {
 		{Up: true}: {State: api.ProgramStandby},
 	} {
 		s := running(t, Config{Restart: true})
-		s.send(failing, last, Beat{}, Renewed{Lock: api.Lock{Successor: "cellar"}}, Exited{}, Saved{}, Released{}).is(Waiting).does(want)
+		s.send(failing, last, Beat{}, Renewed{Lock: api.Lock{Successor: "cellar"}}, Exited{}, RevisionRead{}, Released{}).is(Waiting).does(want)
 	}
 }
 
@@ -102,7 +102,7 @@ func TestRepairOrOtherDataEndsAFailure(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t, Config{Restart: true})
-			s.send(Begin{}, same, Acquired{Lock: boiler}, Renewed{}, Prepared{}, Started{Err: errTest}, Assessed{Fit: false}, Saved{Revision: "7"}, Released{})
+			s.send(Begin{}, same, Acquired{Lock: boiler}, Renewed{}, Prepared{}, Started{Err: errTest}, Assessed{Fit: false}, RevisionRead{Revision: "7"}, Released{})
 			s.does(Report{State: api.ServiceFailing, Detail: "it failed"})
 			s.send(same, held).doesNo(Report{})
 			s.send(changed).does(Report{State: api.ProgramStandby})
@@ -128,7 +128,7 @@ func TestRecoveryOfTheHolderEndsTheFailuresOfStandbys(t *testing.T) {
 	holder.send(Progressed{Up: true}).does(Recovered{Token: 7})
 
 	s := newScene(t, Config{Restart: true})
-	s.send(Begin{}, Surveyed{}, Acquired{Lock: boiler}, Renewed{}, Prepared{}, Started{Err: errTest}, Assessed{Fit: false}, Saved{}, Released{})
+	s.send(Begin{}, Surveyed{}, Acquired{Lock: boiler}, Renewed{}, Prepared{}, Started{Err: errTest}, Assessed{Fit: false}, RevisionRead{}, Released{})
 	s.does(Survey{Wait: MaxWait, Failed: true})
 	s.send(Surveyed{}, held).doesNo(Report{})
 	s.send(Surveyed{Recovered: true}).does(Report{State: api.ProgramStandby})
@@ -137,14 +137,14 @@ func TestRecoveryOfTheHolderEndsTheFailuresOfStandbys(t *testing.T) {
 // A standby may get the lock before it has noticed that its folder is gone.
 func TestFailureForLackOfDataEndsWithThatLack(t *testing.T) {
 	s := newScene(t, Config{Restart: true})
-	s.send(Begin{}, Surveyed{}, Acquired{Lock: boiler}, Renewed{}, Prepared{Err: errTest}, Assessed{Fit: false}, Saved{}, Released{})
+	s.send(Begin{}, Surveyed{}, Acquired{Lock: boiler}, Renewed{}, Prepared{Err: errTest}, Assessed{Fit: false}, RevisionRead{}, Released{})
 	s.send(Surveyed{NoData: errTest}).doesNo(Report{})
 	s.send(Surveyed{}).does(Report{State: api.ProgramStandby})
 }
 
 func TestFailureOfTheProgramOutlastsALackOfData(t *testing.T) {
 	s := newScene(t, Config{Restart: true})
-	s.send(Begin{}, Surveyed{}, Acquired{Lock: boiler}, Renewed{}, Prepared{}, Started{Err: errTest}, Assessed{Fit: false}, Saved{}, Released{})
+	s.send(Begin{}, Surveyed{}, Acquired{Lock: boiler}, Renewed{}, Prepared{}, Started{Err: errTest}, Assessed{Fit: false}, RevisionRead{}, Released{})
 	s.send(Surveyed{NoData: errTest})
 	s.send(Surveyed{}).doesNo(Report{})
 }
@@ -153,7 +153,7 @@ func TestFailureOfTheProgramOutlastsALackOfData(t *testing.T) {
 func TestFailureOnBadDataEndsWithItsRepair(t *testing.T) {
 	s := newScene(t, Config{Restart: true})
 	s.send(Begin{}, Surveyed{}, Acquired{Lock: boiler}, Renewed{}, Prepared{}, Started{Err: errTest}, Assessed{Fit: true})
-	s.send(Beat{}, Renewed{DataFailure: errTest}, Saved{}, Released{})
+	s.send(Beat{}, Renewed{DataFailure: errTest}, RevisionRead{}, Released{})
 	s.send(Surveyed{NoData: errTest}).doesNo(Report{})
 	s.send(Surveyed{}).does(Report{State: api.ProgramStandby})
 }
@@ -178,7 +178,7 @@ func TestDelayedStopIsReportedAndHidesNoFailure(t *testing.T) {
 	s := running(t, Config{Restart: true})
 	s.send(Progressed{Failing: true, Detail: "app ended"}, Beat{}, Renewed{Lock: api.Lock{Successor: "cellar"}})
 	s.send(StopDelayed{Detail: "db refuses"}).does(Report{State: api.ServiceStopping, Detail: "db refuses", Token: 7})
-	s.send(Exited{}, Saved{}, Released{}).is(Waiting).does(Report{State: api.ServiceFailing, Detail: "app ended"})
+	s.send(Exited{}, RevisionRead{}, Released{}).is(Waiting).does(Report{State: api.ServiceFailing, Detail: "app ended"})
 }
 
 func TestStopEndsTheHealthCheck(t *testing.T) {

@@ -44,14 +44,14 @@ func TestWaitEnds(t *testing.T) {
 
 func TestLockThatComesAfterAStopIsReleased(t *testing.T) {
 	s := newScene(t, Config{Restart: true})
-	s.send(Begin{}, Surveyed{}, Stop{errTest}, Acquired{Lock: boiler}, Saved{}).doesNo(Release{})
+	s.send(Begin{}, Surveyed{}, Stop{errTest}, Acquired{Lock: boiler}, RevisionRead{}).doesNo(Release{})
 	s.send(Renewed{Reply: noAnswer}).does(Release{Token: 7})
 	s.send(Released{}).finishes(neverStarted, nil)
 }
 
 func TestFailedReleaseIsRepeated(t *testing.T) {
 	s := running(t, Config{Restart: true})
-	s.pass(ttl).send(Exited{}, Saved{}, Released{errTest}).is(Waiting).does(Release{Token: 7, Once: true}, Survey{Wait: RetryAfter})
+	s.pass(ttl).send(Exited{}, RevisionRead{}, Released{errTest}).is(Waiting).does(Release{Token: 7, Once: true}, Survey{Wait: RetryAfter})
 	s.send(Released{}, Surveyed{}, held).doesNo(Release{})
 }
 
@@ -93,7 +93,7 @@ func TestYieldIsNoFailure(t *testing.T) {
 		s := newScene(t, Config{Data: true, Restart: restart, Wait: minute}).send(Begin{})
 		for range 2 * firstRestartLimit {
 			s.send(Surveyed{}).does(Acquire{Wait: s.wait.limit})
-			s.send(Acquired{Lock: boiler}, Renewed{}, Prepared{Err: errTest, Yielded: true}, Saved{}, Sent{}).does(Release{Token: boiler.Token})
+			s.send(Acquired{Lock: boiler}, Renewed{}, Prepared{Err: errTest, Yielded: true}, RevisionRead{}, Sent{}).does(Release{Token: boiler.Token})
 			s.send(Released{}).is(Waiting).does(Report{State: api.ProgramStandby})
 		}
 		s.pass(minute).send(Surveyed{NoData: errTest}).finishes(0, ErrNotAcquired)

@@ -25,7 +25,7 @@ type Verdict int
 // The verdicts.
 const (
 	ignore  Verdict = iota // it is not worth a word
-	Follows                // it lies in a folder of --data or --files, or in one to Take
+	Follows                // it lies in a folder of --data, or in one to Take
 	Take                   // it should follow, and --data auto takes it
 	Ask                    // --data auto takes it if a person agrees
 	Strands                // it is data, but cannot follow as it is
@@ -44,7 +44,7 @@ type Decision struct {
 // Decide judges all places, given the folders that follow already. Each part gets at least one Decision,
 // and so does each mount. The folders to Take do not overlap.
 func Decide(parts []Part, spec service.Spec) (all []Decision) {
-	moving := slices.AppendSeq(service.Folders(spec), maps.Keys(spec.DataLinks))
+	moving := slices.AppendSeq(spec.Data, maps.Keys(spec.DataLinks))
 	var takeable []string
 	for _, part := range parts {
 		for _, p := range part.Places {

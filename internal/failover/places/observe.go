@@ -86,7 +86,7 @@ func claimedFolders(but string) map[string]string {
 	claimed := map[string]string{}
 	for _, name := range failover.AcceptedNames() {
 		other, _ := failover.LoadAccepted(name) // one that cannot be read copies nothing
-		for _, folder := range service.Folders(other.Spec) {
+		for _, folder := range other.Spec.Data {
 			if name != but {
 				claimed[folder] = name
 			}
@@ -164,7 +164,7 @@ func (l *look) fill(p *Place, open []written) {
 	p.Kind = l.kind(p.Path)
 	p.Inner = l.mounts.Below(p.Path)
 	p.Device = p.Device || failover.CheckOwnFolders(p.Path, l.AgentFolders...) != nil || failover.CheckSystemFolders(p.Path) != nil
-	if p.Device || p.ReadOnly || (p.Common && p.Clues&Mounted == 0) || fspath.WithinAny(p.Path, service.Folders(l.spec)...) {
+	if p.Device || p.ReadOnly || (p.Common && p.Clues&Mounted == 0) || fspath.WithinAny(p.Path, l.spec.Data...) {
 		return
 	}
 	for folder, name := range l.claimed {
@@ -206,7 +206,7 @@ func (l *look) measure(top string) (c Content) {
 
 // lasts reports whether a path within a place is worth a copy, and has none.
 func (l *look) lasts(p, top string) bool {
-	return !slices.ContainsFunc(strings.Split(strings.TrimPrefix(p, top), "/"), transient) && !l.excluded(p, top) && !fspath.WithinAny(p, service.Folders(l.spec)...)
+	return !slices.ContainsFunc(strings.Split(strings.TrimPrefix(p, top), "/"), transient) && !l.excluded(p, top) && !fspath.WithinAny(p, l.spec.Data...)
 }
 
 // excluded applies the patterns of --exclude as if top were a folder of --data.

@@ -2,7 +2,7 @@
 //
 // A supervisor is a systemd unit that runs as root, and a client of the agent's socket. It follows the
 // cluster's definition as far as root has accepted it. While the service should run and this device could
-// run it, package runner competes for the lock, and starts a run of the workload under it: files, virtual
+// run it, package runner competes for the lock, and starts a run of the workload under it: data, virtual
 // IP, units and Compose project, in this order. Package fence ends the run if the supervisor cannot.
 //
 // Package reconcile decides which parts run, and the reconciler carries that out.

@@ -28,9 +28,9 @@ func TestWarningOfLostData(t *testing.T) {
 
 func TestWarningOfRefusedFolders(t *testing.T) {
 	for want, spec := range map[string]service.Spec{
-		"belongs to Docker":    {Data: []string{"/srv/a", "/var/lib/docker/volumes"}},
-		"--files= --data auto": {Files: []string{"/var/log"}},
-		"[]":                   {Data: []string{"/var/log", "/var/lib/docker/volumes/a/_data"}, Meant: []string{"/var/log"}},
+		"belongs to Docker":   {Data: []string{"/srv/a", "/var/lib/docker/volumes"}},
+		"--data= --data auto": {Data: []string{"/var/log"}},
+		"[]":                  {Data: []string{"/var/log", "/var/lib/docker/volumes/a/_data"}, Meant: []string{"/var/log"}},
 	} {
 		if got := fmt.Sprint(refusedFolders(spec)); !strings.Contains(got, want) {
 			t.Errorf("%v: %s", spec.Data, got)
@@ -59,7 +59,7 @@ func TestWarningOfMisreadFolders(t *testing.T) {
 }
 
 func TestAdviceForTheDataOfAUnitWaitsAfterAStop(t *testing.T) {
-	spec := service.Spec{Name: "wiki", Units: []string{"wiki.service"}, Files: []string{"/var/log"}}
+	spec := service.Spec{Name: "wiki", Units: []string{"wiki.service"}, Data: []string{"/var/log"}}
 	for _, w := range append(refusedFolders(spec), lostData(spec, make([]places.Decision, 1))...) {
 		if !strings.Contains(w.Next, "--on-stop wait") {
 			t.Error(w.Next)

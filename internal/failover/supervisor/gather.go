@@ -19,7 +19,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/failover/memory"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 	"github.com/edgeraft/edgeraft/internal/failover/replication"
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 // device is the real surroundings of a reconciler. Only the reconciler's goroutine uses its own fields.
@@ -88,7 +87,7 @@ func (s *supervisor) look(ctx context.Context, f *reconcile.Facts, m reconcile.M
 	known := s.facts()
 	spec := cmp.Or(known.spec(), &known.accepted)
 	f.OnStopWait = spec.OnStop == api.OnStopWait
-	f.HasData = len(service.Folders(known.accepted)) > 0
+	f.HasData = len(known.accepted.Data) > 0
 	f.HasCheck = known.accepted.Check != ""
 	f.AcceptNames = spec.Meant
 	if known.order != nil && known.order.Spec != nil {

@@ -67,7 +67,6 @@ func supervise(name string) error {
 	if w.ungated != nil {
 		logf("after the loss of its lease, the packets of the service cannot be dropped: %v", w.ungated)
 	}
-	defer w.packets.leave()
 	go w.guard.keep()
 	return newSupervisor(w).run(ctx)
 }

@@ -1,8 +1,6 @@
 package supervisor
 
 import (
-	"os"
-	"strings"
 	"sync"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -43,14 +41,4 @@ func (w *workload) gateWarnings() []api.ServiceWarning {
 		Text:  "it has no packet gate, so its old TCP data may arrive after a failover: " + w.ungated.Error(),
 		Next:  "sudo edgeraft doctor",
 	}}
-}
-
-// leave removes the gate if edgeraft was replaced. The supervisor of an earlier release would never open it.
-func (p *packets) leave() {
-	if path, _ := os.Readlink("/proc/self/exe"); !strings.HasSuffix(path, " (deleted)") {
-		return
-	}
-	if err := p.gate.Detach(); err != nil {
-		logf("%v", err)
-	}
 }

@@ -95,7 +95,7 @@ type reference struct {
 // openReference goes on without a file that it cannot read, which the holder's next answer replaces.
 func openReference(agent profileAgent, spec service.Spec, path, provenPath string) *reference {
 	r := &reference{
-		agent: agent, name: spec.Name, path: path, key: []byte(rand.Text()), follows: service.Folders(spec),
+		agent: agent, name: spec.Name, path: path, key: []byte(rand.Text()), follows: spec.Data,
 		definition: definitionOf(spec), hasData: len(spec.Data) > 0, crossings: loadCrossings(provenPath),
 	}
 	var stored storedReference

@@ -92,14 +92,12 @@ func TestOneCauseForManyServices(t *testing.T) {
 			"service_warning service_warning", "+service_warning+service_warning-service_warning-service_warning",
 		},
 	} {
-		for _, uncoded := range [][2]bool{{false, false}, {true, true}, {true, false}} {
-			var scenes []household.Scene
-			for i, faults := range c.story {
-				scenes = append(scenes, household.Scene{Faults: faults, Uncoded: uncoded[min(i, 1)]})
-			}
-			if findings, alarms := play(scenes); findings != c.findings || alarms != c.alarms {
-				t.Errorf("%s, uncoded %v: findings %q and alarms %q, want %q and %q", name, uncoded, findings, alarms, c.findings, c.alarms)
-			}
+		var scenes []household.Scene
+		for _, faults := range c.story {
+			scenes = append(scenes, household.Scene{Faults: faults})
+		}
+		if findings, alarms := play(scenes); findings != c.findings || alarms != c.alarms {
+			t.Errorf("%s: findings %q and alarms %q, want %q and %q", name, findings, alarms, c.findings, c.alarms)
 		}
 	}
 }
@@ -127,35 +125,6 @@ func TestAbsentHolderIsOneOutage(t *testing.T) {
 	findings, alarms := play([]household.Scene{{Faults: faults{absent(household.Holder), notReady(everyService, household.Crash)}}})
 	if findings != "member_missing service_down" || alarms != "+service_down-service_down" {
 		t.Errorf("findings %q, alarms %q", findings, alarms)
-	}
-}
-
-func TestAlarmsOfTheFifthReleaseGoOn(t *testing.T) {
-	file := memory{path: "testdata/alarms-0.5.json"}
-	stored, err := file.load()
-	if err != nil {
-		t.Fatal(err)
-	}
-	var leader choice
-	leader.resume(stored.Shared.Open, time.Unix(0, 0))
-	scene := household.Scene{Faults: faults{
-		{Queue: "10"}, {Queue: "101"}, absent(household.Standby), {Device: household.Holder, Report: household.NoBroker},
-		warns(household.Holder, everyService[:2], household.OldSupervisor), warns(household.Holder, everyService[:1], household.Unfreezable),
-		warns(household.Holder, everyService[2:], household.NoRoom), warns(household.Holder, everyService[:1], household.NoFolder),
-	}}
-	var meanwhile []string
-	afterwards := 0
-	household.Play([]household.Scene{scene}, household.Gibberish[0], func(s api.Status, at time.Time) {
-		for _, one := range leader.lead(s, at) {
-			if len(s.Queues) > 0 {
-				meanwhile = append(meanwhile, signed(one)+" "+one.Subject)
-			} else {
-				afterwards++
-			}
-		}
-	})
-	if !slices.Equal(meanwhile, []string{"+queue_failed 10"}) || afterwards != len(stored.Shared.Open)+1 {
-		t.Errorf("%q while the faults last, and %d alarms afterwards", meanwhile, afterwards)
 	}
 }
 

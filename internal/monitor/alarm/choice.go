@@ -55,9 +55,6 @@ type room struct{ messages, alarms int }
 func (c *choice) resume(all []announced, at time.Time) {
 	var open []*knownFinding
 	for _, x := range all {
-		if len(x.Covers) == 0 { // as in the file of release 0.5
-			x.Covers = []api.Finding{x.Finding}
-		}
 		k := &knownFinding{announced: x, lasted: true, overAt: at.Add(reportsAfter)}
 		if i := slices.IndexFunc(c.known, func(before *knownFinding) bool { return before.Same(x.Finding) }); i >= 0 {
 			k.overAt = c.known[i].overAt
@@ -260,7 +257,7 @@ func hasLeftWithItsHolder(s api.Status, x api.Finding) bool {
 	return x.Cause == api.CauseNoOtherDevice && isAway(s, x.Subject)
 }
 
-// isAway takes the ID of a device, or its label, as the files of earlier releases have it.
+// isAway takes the ID of a device, or its label, as the file of release 0.6 has it.
 func isAway(s api.Status, device string) bool {
 	id := health.IDOf(s.Members, device)
 	return slices.ContainsFunc(s.Members, func(m api.Member) bool { return m.State != api.MemberAlive && m.ID == id })

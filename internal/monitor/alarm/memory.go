@@ -54,14 +54,24 @@ func (m *memory) load() (ledgers, error) {
 	if err != nil || !isKnown {
 		return ledgers{}, fmt.Errorf("%s is damaged, or belongs to a later release", m.path)
 	}
-	for _, x := range file.Announced {
+	return file.converted(), nil
+}
+
+// converted moves the alarms of format 1 into the ledgers. Those of release 0.5 name no cause, so no finding can continue
+// them. They end at once, and a problem that lasts gets a new alarm after that.
+func (f memoryFile) converted() ledgers {
+	for _, x := range f.Announced {
+		to := &f.Shared
 		if x.Alone {
-			file.Own.Open = append(file.Own.Open, x)
+			to = &f.Own
+		}
+		if len(x.Covers) == 0 {
+			to.Waiting = append(to.Waiting, x.over())
 		} else {
-			file.Shared.Open = append(file.Shared.Open, x)
+			to.Open = append(to.Open, x)
 		}
 	}
-	return file.ledgers, nil
+	return f.ledgers
 }
 
 // store writes only after a change, or after a failure.

@@ -286,9 +286,8 @@ func idempotencyFull(f *Facts) []found {
 		return nil
 	}
 	return []found{{
-		text: "A program's changes are refused for lack of room for idempotency keys.",
-		detail: "Their table has room again in " + format.Duration(f.KeysRefusedFor) + ". A key that is sent without Edgeraft-Key-Since is kept for an hour." +
-			" With a member of an earlier release, the keys after it are kept as long.",
-		next: "edgeraft watch   (to find the program that makes so many changes)",
+		text:   "A program's changes are refused for lack of room for idempotency keys.",
+		detail: "Their table has room again in " + format.Duration(f.KeysRefusedFor) + ". A key that is sent without Edgeraft-Key-Since is kept for an hour.",
+		next:   "edgeraft watch   (to find the program that makes so many changes)",
 	}}
 }

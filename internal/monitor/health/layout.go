@@ -76,7 +76,7 @@ func causesFirst(all []api.Finding) (order []int) {
 
 // causeOf returns the position of the finding about a device from which one about services follows, or -1.
 func causeOf(effect api.Finding, all []api.Finding) int {
-	if effect.Cause == "" || len(effect.Hits()) == 0 { // agents up to release 0.5 state no causes
+	if effect.Cause == "" || len(effect.Hits()) == 0 {
 		return -1
 	}
 	return slices.IndexFunc(all, func(x api.Finding) bool { return x.SameCause(effect) && len(x.Hits()) == 0 })
@@ -117,8 +117,8 @@ func ByName(members []api.Member) []api.Member {
 	})
 }
 
-// AddressOf returns the IP address of a member for people, or "" if it is not known. An earlier release reports none,
-// and has the broker's address if this device reaches it through MQTT.
+// AddressOf returns the IP address of a member for people, or "" if it is not known. A member that has not reported one
+// has the broker's address if this device reaches it through MQTT.
 func AddressOf(m api.Member) string {
 	if m.IP != "" {
 		return m.IP

@@ -16,7 +16,7 @@ func outboxWaiting(f *Facts) []found {
 		}
 	}
 	return f.when(jobs > 0, "Jobs wait in the outbox of "+f.self()+".",
-		fmt.Sprintf("Jobs that only this device has: %d. It forwards them while it reaches a quorum.", jobs), "watch edgeraft status")
+		fmt.Sprintf("Jobs that only this device has: %d. It forwards them while it reaches a quorum.", jobs), "edgeraft status")
 }
 
 func isStuck(q api.OutboxQueue) bool { return q.Obstacle != nil && q.Obstacle.Code != api.CodeNoLeader }
@@ -44,7 +44,7 @@ func outboxFull(f *Facts) []found {
 	if full.Card {
 		return f.one(text, "The card had no room for a job of the queue "+full.Queue+".", format.Command("df -h %s", f.Device.DataDir))
 	}
-	return f.one(text, "It had no room for a job of the queue "+full.Queue+". Room returns when jobs are forwarded or dropped.", "watch edgeraft status")
+	return f.one(text, "It had no room for a job of the queue "+full.Queue+". Room returns when jobs are forwarded or dropped.", "edgeraft status")
 }
 
 func outboxFailed(f *Facts) []found {

@@ -20,8 +20,8 @@ const (
 	shutdownKey = "shutdown"
 	// announceTimeout limits the wait for a quorum. It allows for an election after the leader has shut down.
 	announceTimeout = 5 * time.Second
-	// stopBeginsWithin is the time after which a service that still runs is not waited for. Its holder has an
-	// earlier release.
+	// stopBeginsWithin is the time after which a service that still runs is not waited for. Its supervisor may
+	// hang.
 	stopBeginsWithin = 10 * time.Second
 	// reopenAfter is the time between the return of the quorum and the start of the services. In this time a
 	// device that has run a service alone takes its lock.

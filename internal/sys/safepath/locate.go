@@ -18,7 +18,7 @@ type place struct {
 	dir     int    // opened with O_PATH
 	dirName string // absolute, and without symbolic links
 	name    string
-	movable bool // as Dir.Movable, for dir
+	movable bool // another user can put something else at the path of dir
 	// kernelLink says that name is a link of /proc, such as the one behind /dev/stdin. Its text is no path.
 	kernelLink bool
 }

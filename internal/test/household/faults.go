@@ -9,7 +9,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 )
 
-// Reasons, in the words of release 0.5.
+// The reasons of the faults.
 var (
 	DockerOff     = api.ServiceWarning{Cause: api.CauseDockerOff, Text: "dockerd does not answer (EOF); see: systemctl status docker"}
 	OldSupervisor = api.ServiceWarning{Cause: api.CauseOldSupervisor, Text: "its supervisor is of an earlier release, and ignores newer options"}

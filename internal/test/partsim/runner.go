@@ -164,9 +164,9 @@ func (s *supervisor) request(a lease.Action) {
 		s.answer(callTime, lease.Assessed{Fit: s.unfit() == nil})
 	case lease.Approach:
 		s.answer(0, lease.Approached{Near: true})
-	case lease.Save:
+	case lease.ReadRevision:
 		s.shift(reconcile.Preparing, reconcile.Down)
-		s.answer(callTime, lease.Saved{})
+		s.answer(callTime, lease.RevisionRead{})
 	case lease.Send:
 		s.answer(callTime, lease.Sent{})
 	case lease.Release:

@@ -1,11 +1,11 @@
-// Package filesync keeps small files in the cluster. Locked keeps the folder of a program that moves
-// with a lock. Sync keeps a folder equal on all devices.
+// Package filesync keeps small files in the cluster. Sync keeps a folder equal on all devices. Export
+// writes out a folder that the removed option --files has stored.
 //
 // # Content of a folder
 //
 // The cluster has plain files and folders with their permission bits, owner, group and modification
 // time. It stores owners by name. A folder may have MaxBytes and MaxEntries. The package skips
-// larger content, symbolic links, devices, mounted file systems and unreadable files: it changes
+// larger content, SQLite databases, symbolic links, devices, mounted file systems and unreadable files: it changes
 // them neither on the device nor in the cluster, and reports them (filestatus). Logs and the temporary files
 // of editors remain on their device (leftOut, IgnoreFile). The package never writes outside of the folder
 // (os.Root).
@@ -27,20 +27,8 @@
 // A folder without files counts as lost, not as emptied. The stored state lies in the folder
 // itself. So a folder that is not mounted has no stored state, and causes no removals.
 //
-// # With a lock
-//
-// A new owner reads the head, checks that it still has the lock, and saves a head of its own before
-// the program starts. After that the compare-and-set of every older owner fails. If the old owner
-// saves a version before, the new owner gets this version. A device was the last owner if the head
-// is from its own last tenure. Then it keeps its files. Otherwise the cluster wins every path.
-//
-// If the owner cannot save all data, it marks the head as incomplete, and no other device takes over
-// (takeover.go). After a restore the owner stops saving, and the cluster wins at the next start
-// (restore.go). Each folder of a lock has its own copy in the cluster (assign.go).
-//
 // # Wear
 //
 // A device copies a folder when it has not changed for quietFor, or after restlessFor. A folder
-// writes at most dailyBytes a day to each card, after a burst of burstBytes. The last changes of a
-// program are saved after its end, even above these limits.
+// writes at most dailyBytes a day to each card, after a burst of burstBytes.
 package filesync

@@ -1,7 +1,6 @@
 package filesync
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -21,9 +20,7 @@ type fake struct {
 	mu      sync.Mutex
 	index   uint64
 	keys    map[string]client.GetResult
-	token   uint64 // present token of the lock "boiler"
-	owner   string // its owner, if not "x"
-	written int    // total size of all written values
+	written int // total size of all written values
 	changed chan struct{}
 	// Txn calls before first, if it is not nil.
 	before func()
@@ -120,12 +117,6 @@ func (f *fake) Watch(ctx context.Context, _ client.WatchOptions, each func(api.E
 			return ctx.Err()
 		}
 	}
-}
-
-func (f *fake) Locks(context.Context) (api.Locks, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return api.Locks{Locks: []api.Lock{{Name: "boiler", Owner: cmp.Or(f.owner, "x"), Token: f.token}}}, nil
 }
 
 // check checks that the cluster has exactly the chunks of the newest version.

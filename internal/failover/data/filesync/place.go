@@ -20,8 +20,6 @@ const (
 	asideDir = ownDir + "/aside"
 	// maxAside is the maximum number of folders in asideDir. The oldest are removed.
 	maxAside = 32
-	// displacedDir takes the place of asideDir if a file is too large for the cluster. Only a person removes it.
-	displacedDir = ownDir + "/displaced"
 )
 
 // placer writes files and folders. It replaces a file as a whole: it writes and syncs a new file,
@@ -183,18 +181,6 @@ func (p *placer) file(name string, e entry, aside bool, content func(entry) ([]b
 	if err != nil {
 		return err
 	}
-	if isSQLite(b) { // SQLite must not apply the old log to the new database
-		for _, suffix := range sqliteCompanions {
-			if aside {
-				err = p.remove(name+suffix, true)
-			} else {
-				err = p.root.RemoveAll(name + suffix)
-			}
-			if err != nil {
-				return err
-			}
-		}
-	}
 	return p.replace(name, aside)
 }
 
@@ -267,7 +253,7 @@ func (p *placer) dispose(name string, aside bool) error {
 }
 
 // sync makes the renames of these paths durable. A sync of the whole file system would also wait for
-// the data of all other programs, and the program under the lock would start later.
+// the data of all other programs.
 func (p *placer) sync(names []string) error {
 	dirs := map[string]bool{}
 	for _, name := range names {

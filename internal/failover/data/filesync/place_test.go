@@ -28,7 +28,7 @@ func TestReplaceKeepsUnseenChanges(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer root.Close()
-		found, err := d.scanner.scan(t.Context(), root, true)
+		found, err := d.scanner.scan(root)
 		if err != nil {
 			t.Fatal(err)
 		}

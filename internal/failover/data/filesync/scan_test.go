@@ -23,7 +23,7 @@ func TestAChangeAfterARestIsNotCopiedHalf(t *testing.T) {
 		defer root.Close()
 		s := scanner{quiet: quietFor, names: newOwners()}
 		look := func() error {
-			found, err := s.scan(t.Context(), root, false)
+			found, err := s.scan(root)
 			if err == nil {
 				s.done = found.stamps // as after a complete pass
 			}
@@ -76,7 +76,7 @@ func TestTheFirstFilesAreThoseOnTop(t *testing.T) {
 	}
 	defer root.Close()
 	s := scanner{names: newOwners()}
-	found, err := s.scan(t.Context(), root, true)
+	found, err := s.scan(root)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,7 +29,7 @@ type device struct {
 
 func newDevice(t *testing.T, c Cluster) *device {
 	d := &device{t: t}
-	d.synced = &synced{folder: newFolder(c, "sync", "/etc/app", t.TempDir(), "attic", func(string, ...any) {})}
+	d.synced = &synced{folder: newFolder(c, "/etc/app", t.TempDir(), "attic", func(string, ...any) {})}
 	d.then = func(context.Context) error { d.ran++; return nil }
 	d.scanner.quiet = 0
 	return d

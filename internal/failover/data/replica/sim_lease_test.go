@@ -162,7 +162,7 @@ func (r *wrapper) carryOut(action lease.Action) {
 		r.prepare(a)
 	case lease.Approach:
 		r.answer(lease.Approached{Near: r.replica.Approach(a.Device)})
-	case lease.Save:
+	case lease.ReadRevision:
 		r.save()
 	case lease.Send:
 		r.send(a)
@@ -290,7 +290,7 @@ func (r *wrapper) save() {
 	if r.started {
 		r.powered(func() { r.w.judgeStop(r.device, "the lease loop") })
 	}
-	r.answer(lease.Saved{})
+	r.answer(lease.RevisionRead{})
 }
 
 func (r *wrapper) send(s lease.Send) {

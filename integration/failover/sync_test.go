@@ -1,9 +1,6 @@
 package failover
 
 import (
-	"context"
-	"crypto/sha256"
-	"encoding/base64"
 	"errors"
 	"flag"
 	"fmt"
@@ -12,12 +9,10 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
@@ -104,72 +99,5 @@ func TestSyncedFolders(t *testing.T) {
 			return err
 		})
 		t.Logf("%s: %d files, %d versions that lost", a.Name(), len(folderContent(c, a, false)), len(folderContent(c, a, true)))
-	}
-}
-
-// awaitSaved waits until the cluster has stored a small file of the lock.
-func awaitSaved(c *harness.Folders, a *harness.Agent, name string) {
-	c.T.Helper()
-	sum := sha256.Sum256([]byte(folderContent(c, a, false)[name]))
-	key := ".edgeraft/files/lock/boiler/pieces/" + base64.RawURLEncoding.EncodeToString(sum[:])
-	lab.Eventually(c.T, "the cluster has the file "+name, 60*time.Second*harness.Slowness, func() error {
-		ctx, cancel := context.WithTimeout(c.T.Context(), time.Second*harness.Slowness)
-		defer cancel()
-		_, err := a.Client.Get(ctx, key, client.GetOptions{})
-		return err
-	})
-}
-
-// When a device dies, the files of a program move to the next owner of its lock. Later writes on
-// the dead device are kept aside there.
-func TestLockedFiles(t *testing.T) {
-	t.Parallel()
-	c := harness.NewFolders(t, 3)
-	c.Args = func(a *harness.Agent) []string {
-		return []string{"lock", "--restart", "--ttl", harness.LockTTL.String(), "--files", c.Dirs[a], "boiler", "--",
-			"sh", "-c", `echo "$1" >> "$0/runs"; exec sleep 1000`, c.Dirs[a], a.Name()}
-	}
-	for _, a := range c.Agents {
-		runSync(c, a)
-	}
-	var runs []string
-	// next waits until the program has run once more with the files of its last run, and until the
-	// cluster has stored them.
-	next := func() *harness.Agent {
-		t.Helper()
-		var owner *harness.Agent
-		lab.Eventually(t, "the program runs with its files", 60*time.Second*harness.Slowness, func() error {
-			for _, a := range c.Agents {
-				lines := strings.Fields(folderContent(c, a, false)["runs"])
-				if len(lines) == len(runs)+1 && slices.Equal(lines[:len(runs)], runs) && lines[len(runs)] == a.Name() {
-					owner = a
-				}
-			}
-			if owner == nil {
-				return fmt.Errorf("the program ran on %v", runs)
-			}
-			return nil
-		})
-		runs = append(runs, owner.Name())
-		awaitSaved(c, owner, "runs")
-		return owner
-	}
-	first := next()
-	first.Proc.Kill()
-	c.Proc[first].Kill()
-	next()
-	late := filepath.Join(c.Dirs[first], "runs")
-	if err := os.WriteFile(late, []byte("a late write"), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	first.Start()
-	runSync(c, first)
-	c.AwaitMembers()
-	first.Must("locks", "move", "boiler", first.Name())
-	if owner := next(); owner != first {
-		t.Errorf("the program runs on %s", owner.Name())
-	}
-	if got := folderContent(c, first, true); len(got) != 1 || !slices.Contains(slices.Collect(maps.Values(got)), "a late write") {
-		t.Errorf("aside are %q", got)
 	}
 }
