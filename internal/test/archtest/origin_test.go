@@ -14,8 +14,8 @@ const (
 
 var (
 	stateField = regexp.MustCompile(`^[*(]*[\w.]+\.state\.`)
-	// lentField belongs to package saved.
-	lentField = regexp.MustCompile(`\.state\.Ledger$`)
+	// lentField matches the fields that belong to the packages saved and undochain.
+	lentField = regexp.MustCompile(`\.state\.(Ledger|Marks)$`)
 )
 
 // checkStateWrites checks that package store neither assigns a field of its state, nor takes the address of one.

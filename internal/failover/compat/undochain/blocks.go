@@ -12,11 +12,11 @@ import (
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
-// cachedFrames is the number of frames that Blocks keeps unpacked: 4 MiB.
+// cachedFrames is the number of frames that stay unpacked: 4 MiB.
 const cachedFrames = 32
 
-// Blocks finds the blocks in files of operations by their hashes. It takes about 10 MiB for each GiB of them.
-type Blocks struct {
+// blocks finds the blocks in files of operations by their hashes. It takes about 10 MiB for each GiB of them.
+type blocks struct {
 	key    tree.Key
 	places map[uint64]place
 	frames map[place]map[uint64][]byte
@@ -28,7 +28,7 @@ type opFile struct {
 	salt uint64
 }
 
-// open also finds a point that has been dropped since.
+// open also finds a point that has been converted since.
 func (f opFile) open() (*os.File, error) {
 	file, err := os.Open(f.name)
 	if errors.Is(err, fs.ErrNotExist) && !strings.HasSuffix(f.name, linkSuffix) {
@@ -43,11 +43,11 @@ type place struct {
 	at   int64
 }
 
-func newBlocks(key tree.Key) *Blocks {
-	return &Blocks{key: key, places: map[uint64]place{}, frames: map[place]map[uint64][]byte{}}
+func newBlocks(key tree.Key) *blocks {
+	return &blocks{key: key, places: map[uint64]place{}, frames: map[place]map[uint64][]byte{}}
 }
 
-func (l *Blocks) hash(data []byte) uint64 {
+func (l *blocks) hash(data []byte) uint64 {
 	var block tree.Block
 	copy(block[:], data)
 	return l.key.Hash(&block)
@@ -55,7 +55,7 @@ func (l *Blocks) hash(data []byte) uint64 {
 
 // add reads the valid frames of a file, and returns their end. visit gets each operation; with a Write, it gets
 // the hash of the block, which is tree.Unknown if the file lacks it.
-func (l *Blocks) add(ctx context.Context, f opFile, visit func(op tree.Op, hash uint64)) (end int64, err error) {
+func (l *blocks) add(ctx context.Context, f opFile, visit func(op tree.Op, hash uint64)) (end int64, err error) {
 	file, err := f.open()
 	if err != nil {
 		return 0, err
@@ -76,10 +76,10 @@ func (l *Blocks) add(ctx context.Context, f opFile, visit func(op tree.Op, hash 
 }
 
 // Has reports whether one of the files has a block.
-func (l *Blocks) Has(hash uint64) bool { return l.places[hash].file != nil }
+func (l *blocks) Has(hash uint64) bool { return l.places[hash].file != nil }
 
 // Get copies the block with this hash to b, and reports whether it could.
-func (l *Blocks) Get(hash uint64, b *tree.Block) bool {
+func (l *blocks) Get(hash uint64, b *tree.Block) bool {
 	at, ok := l.places[hash]
 	if !ok {
 		return false
@@ -96,7 +96,7 @@ func (l *Blocks) Get(hash uint64, b *tree.Block) bool {
 }
 
 // unpack returns nothing after an error. The caller then reports the missing block.
-func (l *Blocks) unpack(at place) map[uint64][]byte {
+func (l *blocks) unpack(at place) map[uint64][]byte {
 	file, err := at.file.open()
 	if err != nil {
 		return nil
@@ -107,11 +107,11 @@ func (l *Blocks) unpack(at place) map[uint64][]byte {
 		return nil
 	}
 	ops, _ := frame.Ops()
-	blocks := map[uint64][]byte{}
+	found := map[uint64][]byte{}
 	for _, op := range ops {
 		if op.Verb == tree.Write {
-			blocks[l.hash(op.Data)] = op.Data
+			found[l.hash(op.Data)] = op.Data
 		}
 	}
-	return blocks
+	return found
 }

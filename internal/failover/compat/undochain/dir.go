@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/journal"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
@@ -21,7 +22,7 @@ import (
 // The names in the private directory.
 const (
 	HashesName = "anchor-hashes"
-	SetsName   = "kept"
+	setsName   = "kept"
 	poolName   = "anchor-blocks"
 	pointsName = "points"
 )
@@ -39,14 +40,7 @@ type Header struct {
 	Reason  packstore.Reason `json:"reason,omitempty"`
 	Made    time.Time        `json:"made,omitzero"`
 	Partial bool             `json:"partial,omitempty"`
-	Gap     Gap              `json:"gap,omitzero"`
 	Edit    string           `json:"edit,omitempty"`
-}
-
-// Gap says that a point, and the older ones down to From, lack blocks of a file.
-type Gap struct {
-	File string `json:"file"`
-	From uint64 `json:"from"`
 }
 
 // Anchor is the newest state of the chain.
@@ -65,18 +59,23 @@ type Marks struct {
 	// Generation is the number of the point that the folders were to become. It is 0 once the chain has an Anchor.
 	Generation uint64  `json:"generation,omitempty"`
 	Anchor     *Anchor `json:"anchor,omitempty"`
-	// LastOlder is the number of the Anchor, and outlasts the conversion.
-	LastOlder uint64 `json:"last_older,omitempty"`
-	// KeptSets has a number for each directory in SetsName.
+	// KeptSets has a number for each directory in setsName.
 	KeptSets map[string]uint64 `json:"kept_sets,omitempty"`
 }
 
 // Config connects a Dir to its store.
 type Config struct {
-	Path       string
-	Marks      *Marks
-	SaveMarks  func() error
-	NextNumber func() uint64
+	Path      string
+	Layout    tree.Layout
+	States    *saved.States
+	Ledger    *saved.Ledger
+	Marks     *Marks
+	SaveMarks func() error
+	// Room returns the bytes that the states may still take. A kept state may take Spare too, because its old file goes at once.
+	Room  func() int64
+	Spare int64
+	// Paused reports whether the program is paused until the store is open. Nothing is converted then. It may be nil.
+	Paused func() bool
 	// LoadHashes returns the state of the Anchor, or nil if it is damaged.
 	LoadHashes func(end int64) (*tree.Index, error)
 	OnDamage   func(name string)
@@ -85,11 +84,9 @@ type Config struct {
 // Dir has the saved states of one private directory. It is not safe for concurrent use.
 type Dir struct {
 	Config
-	LastNumber uint64 // of any file
-	chain      []point
-	kept       []point
-	sets       []packstore.State
-	walk       *walk
+	chain []point
+	kept  []point
+	walk  *walk
 }
 
 type point struct {
@@ -116,9 +113,10 @@ func indexOf(points []point, number uint64) int {
 
 func (d *Dir) path(name string) string { return filepath.Join(d.Path, name) }
 
-// Open reads the headers, and writes nothing. The caller then calls ListSets.
+// Open reads the headers, and writes nothing. It must precede any new saved state, because it takes the old numbers out of use.
 func Open(c Config) (*Dir, error) {
 	d := &Dir{Config: c}
+	d.Ledger.LastNumber = max(d.Ledger.LastNumber, d.Marks.Generation)
 	entries, err := os.ReadDir(d.path(pointsName))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -129,7 +127,7 @@ func Open(c Config) (*Dir, error) {
 		if p.number, err = strconv.ParseUint(digits, 10, 64); err != nil {
 			continue
 		}
-		d.LastNumber = max(d.LastNumber, p.number)
+		d.Ledger.LastNumber = max(d.Ledger.LastNumber, p.number)
 		if !slices.Contains([]string{listedSuffix, linkSuffix, keptSuffix}, p.suffix) {
 			continue
 		}
@@ -176,8 +174,8 @@ func (d *Dir) readHeader(p *point) error {
 // HasChain reports whether there are files of restore points.
 func (d *Dir) HasChain() bool { return len(d.chain) > 0 }
 
-// ChainSize returns their size, with the blocks of the Anchor.
-func (d *Dir) ChainSize() (size int64) {
+// chainSize returns their size, with the blocks of the Anchor.
+func (d *Dir) chainSize() (size int64) {
 	if info, err := os.Stat(d.path(poolName)); err == nil {
 		size = info.Size()
 	}
@@ -187,8 +185,8 @@ func (d *Dir) ChainSize() (size int64) {
 	return size
 }
 
-// Points returns the restore points, newest first.
-func (d *Dir) Points() (states []packstore.State) {
+// points returns the restore points, newest first.
+func (d *Dir) points() (states []packstore.State) {
 	a := d.Marks.Anchor
 	if a == nil {
 		return nil
@@ -197,16 +195,11 @@ func (d *Dir) Points() (states []packstore.State) {
 	if a.Hidden {
 		newest.suffix = linkSuffix
 	}
-	var gap Gap
 	for _, p := range slices.Backward(append(d.finished(), newest)) {
-		if p.Gap.File != "" && (gap.File == "" || p.Gap.From < gap.From) {
-			gap = p.Gap
-		}
 		s := p.state()
 		s.Lineage = tree.Lineage(a.HashesID)
-		s.Folders = a.Folders
-		if p.number >= gap.From {
-			s.Lacks = gap.File
+		if s.Folders = a.Folders; s.Folders == nil {
+			s.Folders = d.Layout.Dirs
 		}
 		if p.listed() {
 			states = append(states, s)
@@ -220,33 +213,18 @@ func (d *Dir) finished() []point {
 	return slices.DeleteFunc(slices.Clone(d.chain), func(p point) bool { return p.number >= d.Marks.Anchor.Number })
 }
 
-// List returns all states, in no order. The kept ones have neither Lineage nor Folders.
-func (d *Dir) List() []packstore.State {
-	states := append(d.Points(), d.sets...)
-	for _, p := range d.kept {
-		if p.listed() {
-			states = append(states, p.state())
-		}
-	}
-	return states
+// HasState reports whether a state is listed, in any format.
+func (d *Dir) HasState(number uint64) bool {
+	isPoint := slices.ContainsFunc(d.points(), func(s packstore.State) bool { return s.Number == number })
+	return isPoint || indexOf(d.kept, number) >= 0 || d.States.HasState(number)
 }
 
-// Drop takes a state off the list, if it is there. The room of a restore point returns when no older one needs it.
-func (d *Dir) Drop(number uint64) error {
-	if set := d.setDir(number); set != "" {
-		return errors.Join(os.RemoveAll(set), d.ListSets()) // a failed removal may have changed the set, too
-	}
-	if i := indexOf(d.kept, number); i >= 0 {
-		if err := os.Remove(d.path(d.kept[i].name())); err != nil {
-			return err
-		}
-		d.kept = slices.Delete(d.kept, i, i+1)
-		return smallfile.SyncDir(d.path(pointsName))
-	}
+// drop takes a point off the list. Its room returns when no older one needs it.
+func (d *Dir) drop(number uint64) error {
 	if err := d.hide(number); err != nil {
 		return err
 	}
-	return d.Tidy()
+	return d.tidy()
 }
 
 func (d *Dir) hide(number uint64) error {
@@ -267,12 +245,9 @@ func (d *Dir) hide(number uint64) error {
 	return smallfile.SyncDir(d.path(pointsName))
 }
 
-// Tidy removes the files that no listed point needs, and the Anchor after the last point.
-func (d *Dir) Tidy() error {
-	if d.Marks.Anchor == nil && d.Marks.Generation != 0 {
-		return nil // the chain still leads back from the folders
-	}
-	listed := d.Points()
+// tidy removes the files that no listed point needs, and the Anchor after the last point.
+func (d *Dir) tidy() error {
+	listed := d.points()
 	for len(d.chain) > 0 && (len(listed) == 0 || d.chain[0].number < listed[len(listed)-1].Number) {
 		if err := os.RemoveAll(d.path(d.chain[0].name())); err != nil {
 			return err
@@ -283,7 +258,6 @@ func (d *Dir) Tidy() error {
 		return nil
 	}
 	d.walk = nil
-	_ = os.Remove(d.path(pointsName)) // unless it has kept states
 	if err := errors.Join(os.RemoveAll(d.path(poolName)), os.RemoveAll(d.path(HashesName))); err != nil {
 		return err
 	}

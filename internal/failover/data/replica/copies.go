@@ -32,7 +32,6 @@ type Description struct {
 	Folders      []string       `json:"folders"`
 	Owners       tree.Ownership `json:"owners,omitempty"`
 	Points       []store.Point  `json:"points,omitempty"`
-	Kept         string         `json:"kept,omitempty"` // the directory of the files that release 0.3 has kept, if there are any
 	// Chosen is when a restore, an import or `data use` on this device made its data. It is only shown to people.
 	Chosen time.Time `json:"chosen,omitzero"`
 	// Started tells one process of that device from the next.
@@ -101,7 +100,6 @@ func (r *Replica) describe(ctx context.Context, _ string, q describeRequest) (De
 	if q.Points {
 		d.Points = v.points
 		d.Trash = v.trashed
-		d.Kept = v.keptSets
 		d.Tag = v.notes.Tag
 	}
 	if q.Takeover {

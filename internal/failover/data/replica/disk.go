@@ -170,7 +170,6 @@ func (r *Replica) publish() {
 	points := r.store.States().List()
 	obstacle := r.store.Obstacle()
 	full := r.store.Space() == store.Full
-	migration := r.store.States().MigrationNeeds()
 	r.endIdleTransfers()
 	r.update(func(v *view) {
 		v.broken = nil
@@ -183,11 +182,10 @@ func (r *Replica) publish() {
 		v.intents = r.store.Intents()
 		v.obstacle = obstacle
 		v.full = full
-		v.keptSets = r.store.KeptSets()
 		v.storage = r.store.Storage()
 		v.scanned = v.set != nil && r.store.Scanned(v.set.ID)
 		v.scrubbing = r.store.Scrubbing() || r.store.Packing()
-		v.migration = migration
+		v.unconverted = r.store.Unconverted()
 		v.trashed = r.store.States().Trash().Taken(trash.AnyDisk).Bytes
 		v.wear = r.wear
 		if r.wear.Busiest != "" {

@@ -106,7 +106,13 @@ func (r *Replica) report(v view) (report api.DataReport) {
 		warn(api.WarningDataDamaged, text, list)
 	}
 	report.Warnings = append(report.Warnings, v.losses(r.Name, r.Supervised)...)
-	if text := v.historyTrouble(); text != "" {
+	if v.unconverted != nil {
+		var restart string
+		if r.Supervised {
+			restart = format.Command("sudo systemctl restart %s", "edgeraft-service@"+r.Name)
+		}
+		warn(api.WarningDataHistory, "saved states of an earlier release are not listed until a restart has converted them: "+v.unconverted.Error(), restart)
+	} else if text := v.historyTrouble(); text != "" {
 		warn(api.WarningDataHistory, text, list)
 	}
 	report.WrittenPerDay = v.wear.PerDay
@@ -124,14 +130,10 @@ func (r *Replica) report(v view) (report api.DataReport) {
 	return report
 }
 
-// historyTrouble tells why a person finds fewer saved states than expected, or what those wait for.
+// historyTrouble tells why a person finds fewer saved states than expected.
 func (v view) historyTrouble() string {
-	const step = 16 << 20 // keeps the text steady
 	lacking := slices.IndexFunc(v.points, func(p store.Point) bool { return p.Lacks != "" })
 	switch {
-	case v.migration > 0:
-		return fmt.Sprintf("the restore points of an earlier release need %s more to be converted; free that, or drop the oldest ones",
-			format.Size(uint64(v.migration/step+1)*step))
 	case time.Since(v.notes.ShortenedAt) < shortenedFor:
 		return "restore points have ended early or lost removed files, because the device had too little room"
 	case lacking >= 0 && v.points[lacking].Reason == packstore.Unreadable:

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,5 +22,17 @@ func TestNoStandbyCopiesFromAHolderThatHasNothingToSend(t *testing.T) {
 		if copying, _ := holder.progress(); len(copying) != want {
 			t.Errorf("with %v, the progress is %v", trouble, copying)
 		}
+	}
+}
+
+func TestUnconvertedStatesAreReported(t *testing.T) {
+	r := New(Config{Name: "notes", Supervised: true})
+	report := r.report(view{unconverted: errors.New("/private needs 16 MiB more")})
+	if len(report.Warnings) != 1 {
+		t.Fatalf("the warnings are %+v", report.Warnings)
+	}
+	w := report.Warnings[0]
+	if w.Code != api.WarningDataHistory || !strings.HasSuffix(w.Text, "needs 16 MiB more") || w.Next != "sudo systemctl restart edgeraft-service@notes" {
+		t.Errorf("the warning is %+v", w)
 	}
 }

@@ -4,10 +4,9 @@
 //	packstore   stores the states
 //	trash       holds the removed files for which the packs have no room
 //	retention   decides which states end
-//	undochain   reads the states of earlier formats (in internal/failover/compat)
 //
-// States packs the folders ahead of their next state (packer.go), saves (save.go, import.go) and reads (reader.go).
-// Maintain does all periodic work (upkeep.go): it checks the packs, frees room (room.go), and converts (migrate.go). A
+// States packs the folders ahead of their next state (packer.go), saves (save.go, import.go, outside.go) and reads
+// (reader.go). Maintain does all periodic work (upkeep.go): it checks the packs, and frees room (room.go). A
 // removal frees no room while its point lasts (removals.go), and a restore takes those files back (recovery.go). A
 // state is read on request (check.go), and gets what it lacks from other devices (wants.go).
 //
@@ -28,7 +27,7 @@
 //  3. States age by the time for which this device has had them open, so a wrong clock expires nothing.
 //  4. The points take at most half of the room that would be free without them. Package retention names the points
 //     that may exceed that share.
-//  5. Neither the state that is being restored, nor a point of an earlier format that waits for its conversion, ends.
+//  5. The state that is being restored does not end. No point ends for new data while some points are Outside.
 //
 // # New data comes first
 //

@@ -30,7 +30,7 @@ const (
 
 // Freeable returns the bytes that the restore points and their trash take on the disk of a directory.
 func (st *States) Freeable(dir string) int64 {
-	if st.Migrating() {
+	if st.HasOutside() {
 		return 0
 	}
 	bytes := st.trash.Taken(dir).Bytes

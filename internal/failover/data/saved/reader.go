@@ -17,17 +17,10 @@ import (
 type SnapshotReader struct {
 	*packstore.Snapshot
 	states *States
-	// set has the files of a kept state of format 1, and is nil for any other state.
-	set *tree.Folders
 }
 
 // OpenSnapshot opens a saved state. It changes no file of the folders.
 func (st *States) OpenSnapshot(ctx context.Context, number uint64) (*SnapshotReader, error) {
-	older := st.older.List()
-	if i := slices.IndexFunc(older, func(state packstore.State) bool { return state.Number == number }); i >= 0 {
-		reader, _, err := st.readOlder(ctx, older[i])
-		return reader, err
-	}
 	snapshot, err := st.packs.Read(ctx, number, st.lender())
 	if err != nil {
 		return nil, err
@@ -75,14 +68,6 @@ func (r *SnapshotReader) Read(name string, n int64, b *tree.Block) error {
 		return fmt.Errorf("%w: %w", err, damage)
 	}
 	return err
-}
-
-// Close closes the files.
-func (r *SnapshotReader) Close() {
-	r.Snapshot.Close()
-	if r.set != nil {
-		r.set.Close()
-	}
 }
 
 // LackError is the refusal to restore a state that is not whole.

@@ -98,7 +98,7 @@ func (st *States) addRemovalPoint(ctx context.Context, protected *removalPoints,
 
 // expireTrash deletes the files that no remaining state can need, and the oldest files beyond the limit of the memory.
 func (st *States) expireTrash() error {
-	if st.Migrating() {
+	if st.HasOutside() {
 		return nil
 	}
 	if st.trash.Vanished() {

@@ -95,15 +95,15 @@ func (st *States) shrink(ctx context.Context, c packstore.Cleaning, short retent
 	return nil
 }
 
-// clean frees the room of unused blocks. The blocks of an unfinished import and of unconverted points stay.
+// clean frees the room of unused blocks. The blocks of an unfinished import and of the points outside stay.
 func (st *States) clean(ctx context.Context, c packstore.Cleaning) (packstore.Cleaned, error) {
 	c.Index = cmp.Or(c.Index, new(tree.Index))
 	c.Trash = st.trash
 	if st.importing != nil {
 		c.Pinned = append(c.Pinned, st.importing.edit.Index)
 	}
-	if st.Migrating() {
-		base, err := st.config.LoadAnchor(st.ledger.Anchor.HashesEnd)
+	if outside := st.host.Outside(); outside != nil {
+		base, err := outside.Borrowed()
 		if err != nil {
 			return packstore.Cleaned{}, err
 		}
@@ -125,9 +125,9 @@ func (st *States) clean(ctx context.Context, c packstore.Cleaning) (packstore.Cl
 
 // describeStates describes the states for package retention. frees has the bytes that the end of each state frees.
 func (st *States) describeStates(frees map[uint64]int64) (states []retention.State) {
+	outside := st.host.Outside()
 	for _, state := range st.packs.List() {
-		converted := st.Migrating() && state.Number <= st.ledger.Anchor.Number
-		spared := converted || state.Number == st.chosen()
+		spared := (outside != nil && state.Number <= outside.Last) || state.Number == st.chosen()
 		states = append(states, retention.State{
 			Number: state.Number, Age: st.Runtime() - state.Runtime, Size: frees[state.Number], Kept: state.Kept || spared,
 			Routine: state.Reason == packstore.Routine, BeforeRemoval: st.isBeforeRemoval(state), Data: state.Used,

@@ -101,8 +101,8 @@ func (st *States) BorrowingLineages() map[string]bool {
 			lineages[state.Lineage] = true
 		}
 	}
-	if st.Migrating() {
-		lineages[tree.Lineage(st.ledger.Anchor.HashesID)] = true
+	if outside := st.host.Outside(); outside != nil {
+		lineages[outside.Lineage] = true
 	}
 	return lineages
 }

@@ -1,7 +1,6 @@
 package saved
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"path/filepath"
@@ -9,7 +8,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/failover/compat/undochain"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved/trash"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
@@ -70,9 +68,11 @@ type Host interface {
 	Shortened()
 	// Suspect returns an error if the card has damaged block n of a file of the folders.
 	Suspect(p string, n int64) error
+	// Outside returns nil once all restore points are in the packs.
+	Outside() *Outside
 }
 
-// Ledger is what the Host stores for States. Its loss costs no state of the present format.
+// Ledger is what the Host stores for States. Its loss costs no state.
 type Ledger struct {
 	// LastNumber is the highest number that a state has had. It only grows, so that no number names two states.
 	LastNumber uint64 `json:"last_number"`
@@ -86,7 +86,6 @@ type Ledger struct {
 	// BeforeRemovals has the last point before each removal, except for the points whose reason is Deletion.
 	// NoteRemoval keeps it up to date.
 	BeforeRemovals []uint64 `json:"guards,omitempty"`
-	undochain.Marks
 }
 
 // NextNumber returns a number that no state has had.
@@ -111,31 +110,26 @@ type Config struct {
 	Ledger  *Ledger
 	// CopyBytes replaces retention.Limits.Copy, unless it is 0.
 	CopyBytes int64
-	// LoadAnchor is passed on as undochain.Config.LoadHashes.
-	LoadAnchor func(end int64) (*tree.Index, error)
 	// Chosen returns the number of a state that must not end, because it is being restored, or 0. It may be nil.
 	Chosen func() uint64
 }
 
 // States has the saved states of one copy. It is not safe for concurrent use.
 type States struct {
-	config Config
-	host   Host
-	ledger *Ledger
-	packs  *packstore.Store
-	trash  *trash.Trash
-	// older has the states of earlier formats, and olderSeen what the last read of each of them has found.
-	older     *undochain.Dir
-	olderSeen map[uint64]packstore.Summary
-	backlog   backlog
-	upkeep    upkeep
+	config  Config
+	host    Host
+	ledger  *Ledger
+	packs   *packstore.Store
+	trash   *trash.Trash
+	backlog backlog
+	upkeep  upkeep
 	// importing is the import that is under way, or nil.
 	importing *Import
 }
 
 // Open lists the saved states. The caller must call Close.
 func Open(c Config) (_ *States, err error) {
-	st := &States{config: c, host: c.Host, ledger: c.Ledger, olderSeen: map[uint64]packstore.Summary{}}
+	st := &States{config: c, host: c.Host, ledger: c.Ledger}
 	st.packs, err = packstore.Open(filepath.Join(c.Path, packsDirName), func(name string) {
 		c.Host.Damaged(filepath.Join(c.Shown, packsDirName, name))
 		st.upkeep.damaged = true
@@ -144,23 +138,12 @@ func Open(c Config) (_ *States, err error) {
 	if err != nil {
 		return nil, err
 	}
-	st.older, err = undochain.Open(undochain.Config{
-		Path: c.Path, Marks: &c.Ledger.Marks, SaveMarks: c.Host.SaveLedger, NextNumber: c.Ledger.NextNumber,
-		LoadHashes: c.LoadAnchor, OnDamage: func(name string) { c.Host.Damaged(filepath.Join(c.Shown, name)) },
-	})
-	if err != nil {
-		return nil, err
-	}
 	// The ledger may be lost or out of date, so the states themselves raise its counters.
-	st.ledger.LastNumber = max(st.ledger.LastNumber, st.ledger.Generation, st.older.LastNumber)
 	for _, state := range st.packs.List() {
 		st.ledger.LastNumber = max(st.ledger.LastNumber, state.Number)
 		st.ledger.Runtime = max(st.ledger.Runtime, state.Runtime)
 	}
 	st.upkeep.zero = time.Now().Add(-st.ledger.Runtime)
-	if err := st.older.ListSets(); err != nil {
-		return nil, err
-	}
 	if st.trash, err = trash.Open(c.Path, c.Shown, c.Folders); err != nil {
 		return nil, err
 	}
@@ -197,7 +180,7 @@ func (st *States) release() {
 	st.packs.Release()
 }
 
-// Usage returns the room that the states of the present format take.
+// Usage returns the room that the states take.
 func (st *States) Usage() packstore.Usage { return st.packs.Usage() }
 
 // List returns the saved states in the order of their numbers.
@@ -205,12 +188,7 @@ func (st *States) List() (points []Info) {
 	for _, state := range st.packs.List() {
 		points = append(points, Info{state.Summary, state.Made})
 	}
-	for _, state := range st.older.List() {
-		points = append(points, Info{cmp.Or(st.olderSeen[state.Number], state.Summary), state.Made})
-	}
-	slices.SortStableFunc(points, func(a, b Info) int { return cmp.Compare(a.Number, b.Number) })
-	// A state is in both lists while its conversion is half done.
-	return slices.CompactFunc(points, func(a, b Info) bool { return a.Number == b.Number })
+	return points
 }
 
 // HasState reports whether a state is listed.
@@ -226,9 +204,6 @@ func (st *States) Drop(ctx context.Context, number uint64) error {
 	st.ledger.cleanSoon()
 	// The ledger is saved first, or a restart could give the number of the dropped state to another one.
 	if err := st.saveLedger(); err != nil {
-		return err
-	}
-	if err := st.older.Drop(number); err != nil {
 		return err
 	}
 	if err := st.packs.Drop(number); err != nil {

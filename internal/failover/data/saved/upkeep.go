@@ -16,7 +16,7 @@ const (
 	cleanEvery = 24 * time.Hour
 	// The packs are read after a start, and then once in each auditEvery.
 	auditEvery = 7 * 24 * time.Hour
-	// One Maintain converts or reviews states for upkeepFor, and gives a review up after reviewLimit. Routine reviews
+	// One Maintain reviews states for upkeepFor, and gives a review up after reviewLimit. Routine reviews
 	// take at most one part in reviewShare of the time.
 	upkeepFor   = time.Second
 	reviewLimit = 20 * time.Second
@@ -45,8 +45,6 @@ type upkeep struct {
 	// audited is when the present reading of all packs began, and nextPack is where it goes on.
 	audited  time.Time
 	nextPack uint32
-	// converting means that the older points are being converted.
-	converting bool
 	// nextFree is the time before which FreeForProgram would be in vain again.
 	nextFree time.Time
 	// grown means that the packs have grown since their size was last compared with its limit.
@@ -59,9 +57,6 @@ func (st *States) Runtime() time.Duration { return time.Since(st.upkeep.zero) }
 // Maintain does one step of all periodic work on the saved states. It may be called while the program runs.
 func (st *States) Maintain(ctx context.Context) (err error) {
 	u := &st.upkeep
-	if err := st.migrate(ctx); err != nil {
-		return fmt.Errorf("convert the restore points: %w", err)
-	}
 	if time.Since(u.audited) >= auditEvery {
 		u.audited = time.Now()
 		u.nextPack = 0

@@ -20,8 +20,7 @@ const (
 type Wants struct {
 	Lineage string `json:"lineage"`
 	Blocks  []Want `json:"blocks"`
-	// Pieces has the hashes of lost pieces of a list. A request never has both pieces and blocks. Releases up to 0.5
-	// ignore pieces.
+	// Pieces has the hashes of lost pieces of a list. A request never has both pieces and blocks.
 	Pieces []uint64 `json:"pieces,omitempty"`
 }
 
@@ -135,9 +134,6 @@ func (st *States) Find(ctx context.Context, w Wants) ([][]byte, error) {
 		return nil, err
 	}
 	lender := packstore.Lender{Folders: st.config.Folders, Index: st.host.Content().Index, Trash: st.trash}
-	if err := st.lendOlder(ctx, &lender); err != nil {
-		return nil, err
-	}
 	found, err := st.packs.Resolve(ctx, packstore.State{Lineage: w.Lineage}, index, lender)
 	if err != nil {
 		return nil, err

@@ -56,7 +56,6 @@ func (s *State) AnchorChain(hashesID string, hashesEnd int64, owesPoint bool, no
 // CloseChain records that no further point of those formats follows.
 func (s *State) CloseChain(hasPoint func(number uint64) bool) {
 	if a := s.Anchor; a != nil {
-		s.LastOlder = a.Number
 		a.Folders = s.Dirs()
 	}
 	if s.Loss.Point == s.Generation && !hasPoint(s.Generation) {

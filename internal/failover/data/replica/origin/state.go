@@ -3,6 +3,7 @@ package origin
 import (
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/failover/compat/undochain"
 	"github.com/edgeraft/edgeraft/internal/failover/data/journal"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
@@ -66,6 +67,7 @@ type State struct {
 	Takeovers []Takeover `json:"starts,omitempty"`
 
 	saved.Ledger
+	undochain.Marks
 	Notes
 }
 

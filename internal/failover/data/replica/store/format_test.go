@@ -41,7 +41,7 @@ func goldenState() origin.State {
 	s.ID = "lineage.choice"
 	s.Phase = origin.HandedOver
 	s.Whole = true
-	header := undochain.Header{Made: noon, Gap: undochain.Gap{File: "/db", From: 7}}
+	header := undochain.Header{Made: noon}
 	anchor := &undochain.Anchor{Header: header, Number: 8, HashesID: "lineage", HashesEnd: 4096}
 	s.Marks = undochain.Marks{Generation: 9, Anchor: anchor, KeptSets: map[string]uint64{"x": 3}}
 	s.Notes = origin.Notes{DamagedFile: "/db", DamagedAt: noon, ShortenedAt: noon, Contests: "a", YieldsTo: "b"}

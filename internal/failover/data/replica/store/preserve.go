@@ -36,10 +36,10 @@ func (s *Store) savePoint(ctx context.Context, state packstore.State, limit save
 	return nil
 }
 
-// roomForPoint includes half of the reserve, so that a nearly full disk can still go on. A restore and a
-// migration get all of it, because they may end no point.
+// roomForPoint includes half of the reserve, so that a nearly full disk can still go on. During a restore, and
+// while points are outside of the packs, it includes all of the reserve, because no point may end then.
 func (s *Store) roomForPoint() int64 {
-	if s.restoring || s.states.Migrating() {
+	if s.restoring || s.states.HasOutside() {
 		return s.room() - s.growth.bytes + s.Reserve - takeoverBytes
 	}
 	return s.room() - s.growth.bytes + s.Reserve/2
@@ -91,7 +91,7 @@ func (s *Store) preserve(ctx context.Context, affected effects, recovered []tras
 		if err == nil {
 			err = s.planTrash(affected, recovered)
 		}
-		if !IsFull(err) || s.restoring || s.states.Migrating() {
+		if !IsFull(err) || s.restoring || s.states.HasOutside() {
 			return err
 		}
 		points := len(s.states.List())

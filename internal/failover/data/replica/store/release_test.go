@@ -16,7 +16,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved"
 	"github.com/edgeraft/edgeraft/internal/failover/data/takeover"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
@@ -39,7 +38,7 @@ type listing struct {
 // The program of the release has written the copies, and has exported their saved states: scripts/make-fixtures.sh.
 func TestCopiesOfReleaseOpenWhole(t *testing.T) {
 	testenv.Root(t) // for the owners of the files
-	for _, release := range []string{lab.FourthRelease, lab.FifthRelease, lab.SixthRelease} {
+	for _, release := range []string{release04, "d15b1d6", "c382c5f8", release07} {
 		t.Run(release, func(t *testing.T) { openCopiesOf(t, release) })
 	}
 }

@@ -21,17 +21,14 @@ type Saved interface {
 	Close()
 }
 
-// OpenSaved gives access to the saved states while Open fails. It leaves the journal and the folders as they are.
+// OpenSaved gives access to the saved states while Open fails. It leaves the journal and the folders as they are,
+// and converts nothing.
 func OpenSaved(c Config) (Saved, error) {
 	s := &Store{Config: c, onlySaved: true}
 	s.folders, _ = tree.Open(c.Layout) // without them, nothing can be borrowed
 	if err := s.openPrivate(); err != nil {
 		s.Close()
 		return nil, err
-	}
-	if s.needsAnchor() && s.hashesFit() {
-		_ = s.journal.Load(s.journalFile, s.state.Salt) // it only tells whether the folders were listed
-		s.setAnchor()
 	}
 	return s, nil
 }
@@ -42,7 +39,7 @@ func (s *Store) States() *saved.States { return s.states }
 func (s *Store) openStates() (err error) {
 	s.states, err = saved.Open(saved.Config{
 		Path: s.path(), Shown: s.Dir, Layout: s.Layout, Folders: s.folders, Ledger: &s.state.Ledger, CopyBytes: s.CopyBytes, Host: host{s},
-		LoadAnchor: s.loadAnchor, Chosen: s.Chosen,
+		Chosen: s.Chosen,
 	})
 	return err
 }

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved"
 	"github.com/edgeraft/edgeraft/internal/failover/data/saved/retention"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
@@ -116,57 +115,6 @@ func TestStateOfOtherFoldersIsOnlyExported(t *testing.T) {
 	}
 }
 
-func TestMigrationWaitsForRoom(t *testing.T) {
-	for _, name := range []string{"standby", "holder"} {
-		t.Run(name, func(t *testing.T) {
-			card := lab.NewCard(t, t.TempDir(), 96)
-			sc := unpackScene(t, lab.FourthRelease, name, card.Dir)
-			_, sc.config.Reserve, _ = free(card.Dir)
-			sc.visit(t, func(t *testing.T, s *Store) {
-				time.Sleep(2 * retention.MaxAge)
-				sc.maintain(t, s)
-				if err := s.makeRoom(s.Dir, demand{bytes: 1}); !IsFull(err) || s.states.MigrationNeeds() == 0 {
-					t.Errorf("the migration needs %d bytes, and new data gets %v", s.states.MigrationNeeds(), err)
-				}
-			})
-			sc.visit(t, sc.compare)
-			sc.config.Reserve = 1
-			sc.visit(t, sc.maintain)
-			sc.visit(t, sc.compare)
-			sc.expectAlone(t)
-		})
-	}
-}
-
-// expectAlone checks that the migration is over, and reads all states without the files.
-func (sc *scene) expectAlone(t *testing.T) {
-	check(t, os.RemoveAll(sc.config.Layout.Dirs[0]))
-	check(t, os.Mkdir(sc.config.Layout.Dirs[0], 0o700))
-	check(t, os.Chmod(sc.config.Layout.Dirs[0], 0o755)) // an old import takes the modes of its directories from here
-	saved, err := OpenSaved(sc.config)
-	check(t, err)
-	defer saved.Close()
-	s := saved.(*Store)
-	if s.states.Migrating() || s.states.HasOlder() {
-		t.Error("the old restore points remain")
-	}
-	for _, want := range sc.States {
-		want.compare(t, s)
-	}
-}
-
-func TestOlderStatesOpenWithoutAWrite(t *testing.T) {
-	for _, name := range []string{"standby", "replaying"} {
-		sc := unpackScene(t, lab.FourthRelease, name, t.TempDir())
-		saved, err := OpenSaved(sc.config)
-		check(t, err)
-		for _, want := range sc.States {
-			want.compare(t, saved.(*Store))
-		}
-		saved.Close()
-	}
-}
-
 func TestHolderGetsAllRoomBack(t *testing.T) {
 	a := newStandby(t)
 	a.start()
@@ -181,7 +129,7 @@ func TestHolderGetsAllRoomBack(t *testing.T) {
 
 // Without that, each further write of the program would need another fetch.
 func TestChangingFileOfAnOlderPointIsPacked(t *testing.T) {
-	sc := unpackScene(t, lab.FourthRelease, "gap", t.TempDir())
+	sc := unpackScene(t, release04, "gap", t.TempDir())
 	sc.config.CopyBytes = 1
 	sc.visit(t, func(t *testing.T, s *Store) {
 		before, err := s.states.Wanted(t.Context(), s.states.List()[len(s.states.List())-1].Number, saved.Asked)

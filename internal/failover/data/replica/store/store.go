@@ -12,7 +12,7 @@
 // Package origin owns the stored state. The Store looks at the disk, calls a transition, and saves the result.
 //
 // Package saved holds the saved states. The Store decides when the folders become one (preserve.go, kept.go), and
-// takes them back to one (restore.go).
+// takes them back to one (restore.go). Open converts what formats 1 and 2 have stored (upgrade.go).
 package store
 
 import (
@@ -55,6 +55,8 @@ type Config struct {
 	// These two are those of saved.Config.
 	CopyBytes int64
 	Chosen    func() uint64
+	// Paused is that of undochain.Config.
+	Paused func() bool
 	// Judge judges the file systems, and Boot identifies this boot of the device. Without them, all counts as a disk.
 	Judge func(dir string) storage.Verdict
 	Boot  string
@@ -76,11 +78,12 @@ type Store struct {
 	viewed      []string          // the databases that had a viewer at the last walk, and their WALs
 	verdicts    []storage.Verdict // on the folders, and last on the private directory
 
-	onlySaved bool // see OpenSaved
-	deleted   deletions
-	scrub     scrub
-	budget    tree.Budget
-	restoring bool // the next point may take the reserve, and ends no other
+	onlySaved   bool  // see OpenSaved
+	unconverted error // see Unconverted
+	deleted     deletions
+	scrub       scrub
+	budget      tree.Budget
+	restoring   bool // the next point may take the reserve, and ends no other
 
 	index   *tree.Index // the folders with the whole journal; nil until Scan
 	scanned string      // the ID whose key the index uses
@@ -120,11 +123,15 @@ func (s *Store) recover(ctx context.Context) error {
 	if err := s.tidyPrivate(); err != nil {
 		return fmt.Errorf("prepare %s: %w", s.Dir, err)
 	}
+	older, err := s.openOlder()
+	if err != nil {
+		return fmt.Errorf("list the saved states of an earlier release: %w", err)
+	}
 	if err := s.loadJournal(); err != nil {
 		return err
 	}
-	if err := s.upgrade(ctx); err != nil {
-		return fmt.Errorf("take over the restore points of an earlier release: %w", err)
+	if err := s.upgrade(ctx, older); err != nil {
+		return fmt.Errorf("convert the copy of an earlier release: %w", err)
 	}
 	if err := s.judgeStorage(); err != nil {
 		return err

@@ -2,12 +2,9 @@ package store
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/origin"
-	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
@@ -72,40 +69,8 @@ func (s *Store) Verify(ctx context.Context) error {
 	if outline == s.state.Sums.Outline && !written {
 		return nil
 	}
-	removed, err := s.removeStaleCompanions(ctx)
-	if err != nil {
-		return err
-	}
-	if removed {
-		return nil
-	}
 	if s.state.WaitsForEdits() && s.state.UndoEdit(outline, s.hashes.Index) {
 		return s.saveState()
 	}
 	return s.takeEdit(ctx, outline)
-}
-
-// removeStaleCompanions handles a standby of format 1, where --exclude could leave the WAL of an earlier
-// state beside a database. It keeps those files, and reports whether they were the only difference.
-func (s *Store) removeStaleCompanions(ctx context.Context) (removed bool, err error) {
-	if s.state.Format != 1 || s.state.Phase != origin.Following {
-		return false, nil
-	}
-	stale, err := s.folders.StaleCompanions(ctx, s.state.Sums.Outline)
-	if err != nil {
-		return false, err
-	}
-	if len(stale) == 0 {
-		return false, nil
-	}
-	paths := slices.Collect(maps.Keys(stale))
-	if err := s.keepPart(ctx, stale, packstore.Failover); err != nil {
-		return false, err
-	}
-	for _, p := range paths {
-		if err := s.applier.apply(tree.Op{Verb: tree.Remove, Path: p}); err != nil {
-			return false, err
-		}
-	}
-	return true, s.applier.finish()
 }

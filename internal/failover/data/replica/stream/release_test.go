@@ -15,14 +15,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/failover/data/saved/packstore"
 	"github.com/edgeraft/edgeraft/internal/failover/data/takeover"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
-// released is what the code of a release wrote (scripts/make-fixtures.sh). A standby with files of its own
+// released is what the code of release 0.3 wrote (scripts/make-fixtures.sh). A standby with files of its own
 // has received three versions. It has kept its files, the first version is a restore point, the second is
 // in the folder, and the third only in the journal.
 type released struct {
@@ -36,7 +36,7 @@ type released struct {
 func unpackRelease(t *testing.T) released {
 	testenv.Root(t) // for the owners of the files
 	r := released{root: t.TempDir()}
-	check(t, exec.Command("tar", "-xzf", filepath.Join("testdata", lab.ThirdRelease, "data.tar.gz"), "-C", r.root).Run())
+	check(t, exec.Command("tar", "-xzf", filepath.Join("testdata", "c403432", "data.tar.gz"), "-C", r.root).Run())
 	text, err := os.ReadFile(r.root + "/record.json")
 	check(t, errors.Join(err, json.Unmarshal(text, &r)))
 	return r
@@ -44,6 +44,13 @@ func unpackRelease(t *testing.T) released {
 
 // open opens the Store of one device of the fixture.
 func (r released) open(t *testing.T, device string) *pair {
+	p := r.place(t, device)
+	p.reopen()
+	return p
+}
+
+// place leaves the Store closed.
+func (r released) place(t *testing.T, device string) *pair {
 	p := &pair{TB: t, to: filepath.Join(r.root, device, "data")}
 	p.config = store.Config{
 		Layout: tree.Layout{Dirs: []string{p.to}, Exclude: []string{"*.tmp"}, Owners: tree.ByName},
@@ -53,7 +60,6 @@ func (r released) open(t *testing.T, device string) *pair {
 		p.relocate()
 	}
 	t.Cleanup(p.close)
-	p.reopen()
 	return p
 }
 
@@ -110,9 +116,49 @@ func TestStandbyOfReleaseOpensWhole(t *testing.T) {
 	if own, err := os.ReadFile(p.to + "/own"); string(own) != "only here" {
 		t.Errorf("the kept file has %q: %v", own, err)
 	}
-	check(t, p.store.States().Drop(t.Context(), points[kept].Number))
-	if p.store.KeptSets() != "" {
-		t.Error("the kept files outlast their drop")
+	if _, err := os.Stat(p.config.Dir + "/kept"); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the plain files outlast their conversion: %v", err)
+	}
+}
+
+// No saved state can have an excluded file, or one of a folder that the service has lost.
+func TestKeptFilesOutsideOfTheDataStay(t *testing.T) {
+	r := unpackRelease(t)
+	p := r.place(t, "standby")
+	sets, err := filepath.Glob(p.config.Dir + "/kept/*Z")
+	check(t, err)
+	others := []string{sets[0] + p.to + "/excluded.tmp", sets[0] + "/elsewhere"}
+	for _, name := range others {
+		check(t, os.WriteFile(name, []byte("only here"), 0o600))
+	}
+	for range 2 {
+		p.reopen()
+		kept := slices.DeleteFunc(p.store.States().List(), func(point store.Point) bool { return !point.Kept })
+		if len(kept) != 1 || p.store.Unconverted() != nil {
+			t.Errorf("the kept states are %+v: %v", kept, p.store.Unconverted())
+		}
+	}
+	for _, name := range others {
+		if content, err := os.ReadFile(name); string(content) != "only here" {
+			t.Errorf("%s has %q: %v", name, content, err)
+		}
+	}
+}
+
+func TestStaleWALOfReleaseIsNoEdit(t *testing.T) {
+	r := unpackRelease(t)
+	p := r.place(t, "standby")
+	name := p.config.Dir + "/state.json"
+	state, err := os.ReadFile(name)
+	check(t, err)
+	check(t, os.WriteFile(name, bytes.Replace(state, []byte(`"*.tmp"`), []byte(`"*.tmp","*-wal"`), 1), 0o600))
+	p.config.Layout.Exclude = append(p.config.Layout.Exclude, "*-wal")
+	check(t, os.WriteFile(p.to+"/db-wal", []byte("stale"), 0o600))
+	p.reopen()
+	p.expectCopy(r.Standby)
+	p.expect(r.Versions[2])
+	if !slices.ContainsFunc(p.store.States().List(), func(point store.Point) bool { return point.Kept && point.Reason == packstore.Failover }) {
+		t.Errorf("the saved states are %+v", p.store.States().List())
 	}
 }
 

@@ -16,11 +16,15 @@ type Lender struct {
 	Lent map[string]bool
 	// Trash may be nil.
 	Trash *trash.Trash
-	// Older has the blocks of a state of an earlier format, or is nil.
-	Older interface {
-		Has(hash uint64) bool
-		Get(hash uint64, b *tree.Block) bool
-	}
+	// Outside has the own blocks of a state that is not in the packs yet, or is nil.
+	Outside BlockSource
+}
+
+// BlockSource finds blocks by their hashes.
+type BlockSource interface {
+	Has(hash uint64) bool
+	// Get fills b, and reports whether it could.
+	Get(hash uint64, b *tree.Block) bool
 }
 
 // wantedBlock names block n of a file with this size, and the hash that the block must have.

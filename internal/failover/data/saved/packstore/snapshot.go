@@ -131,7 +131,7 @@ func (ps *Store) Resolve(ctx context.Context, state State, index *tree.Index, le
 
 // Stored reports whether a block needs no lender.
 func (s *Snapshot) Stored(hash uint64) bool {
-	return s.packs.store.Has(hash) || (s.lender.Older != nil && s.lender.Older.Has(hash))
+	return s.packs.store.Has(hash) || (s.lender.Outside != nil && s.lender.Outside.Has(hash))
 }
 
 // Lacking returns up to limit of the files that the state has lost, as people know them.
@@ -154,7 +154,7 @@ func (s *Snapshot) Read(p string, n int64, b *tree.Block) error {
 		return err
 	}
 	clear(b[copy(b[:], data):])
-	if s.key.Hash(b) == want.hash || (s.lender.Older != nil && s.lender.Older.Get(want.hash, b)) {
+	if s.key.Hash(b) == want.hash || (s.lender.Outside != nil && s.lender.Outside.Get(want.hash, b)) {
 		return nil
 	}
 	if s.borrow(p, want, b) {

@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"hash/crc32"
 	"maps"
+	"math"
 	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -26,8 +28,10 @@ import (
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
-// The code of these revisions has written the scenes in format 2: scripts/make-histories.sh.
-var sceneRevisions = []string{lab.FourthRelease, "9ce0985b"}
+// Release 0.4 and a later revision have written the scenes in format 2: scripts/make-histories.sh.
+const release04 = "96b4109"
+
+var sceneRevisions = []string{release04, "9ce0985b"}
 
 // Each scene has a KEPT state and a chain of restore points.
 var sceneNames = []string{
@@ -63,18 +67,149 @@ type sceneEntry struct {
 	Target, SHA256 string
 }
 
+// Release 0.7 has opened two of those scenes, and has always left the KEPT states: testdata/write_conversions_test.go.
+const release07 = "be7bafa4"
+
+var halfConverted = []string{"standby-waiting", "standby-begun", "standby-finished", "holder-waiting", "holder-begun", "holder-finished"}
+
 func TestScenesOfFormat2OpenWhole(t *testing.T) {
 	testenv.Slow(t)
+	scenes := map[string][]string{release07: halfConverted}
 	for _, revision := range sceneRevisions {
-		for _, name := range sceneNames {
+		scenes[revision] = sceneNames
+	}
+	for revision, names := range scenes {
+		for _, name := range names {
 			t.Run(revision+"/"+name, func(t *testing.T) {
 				sc := unpackScene(t, revision, name, t.TempDir())
+				sc.visit(t, sc.expectConverted)
 				sc.visit(t, sc.compare)
 				sc.visit(t, sc.maintain)
 				sc.visit(t, sc.compare)
 			})
 		}
 	}
+}
+
+func (sc *scene) expectConverted(t *testing.T, s *Store) {
+	if old := sc.oldFiles(t); len(old) > 0 || s.Unconverted() != nil || s.states.HasOutside() {
+		t.Errorf("the conversion has left %v: %v", slices.Sorted(maps.Keys(old)), s.Unconverted())
+	}
+}
+
+// oldFiles returns the content of each file that has states of format 2.
+func (sc *scene) oldFiles(t *testing.T) map[string]string {
+	files := map[string]string{}
+	for _, pattern := range []string{"/points/*", "/anchor-blocks"} {
+		names, err := filepath.Glob(sc.config.Dir + pattern)
+		check(t, err)
+		for _, name := range names {
+			content, err := os.ReadFile(name)
+			check(t, err)
+			files[name] = string(content)
+		}
+	}
+	return files
+}
+
+// The copy goes on for two weeks without its old states, and a standby overwrites and removes all that they borrow.
+func TestConversionWaitsForRoom(t *testing.T) {
+	for _, c := range [][2]string{{release04, "standby"}, {release04, "holder"}, {release07, "standby-begun"}, {release07, "holder-waiting"}} {
+		t.Run(c[0]+"/"+c[1], func(t *testing.T) {
+			card := lab.NewCard(t, t.TempDir(), 96)
+			sc := unpackScene(t, c[0], c[1], card.Dir)
+			old := sc.oldFiles(t)
+			maps.DeleteFunc(old, func(name, _ string) bool { return path.Ext(name) == ".kept" }) // these may use the reserve
+			_, sc.config.Reserve, _ = free(card.Dir)
+			sc.visit(t, func(t *testing.T, s *Store) {
+				if err := s.Unconverted(); !IsFull(err) || !strings.HasSuffix(err.Error(), "needs 16 MiB more") {
+					t.Errorf("the conversion says: %v", err)
+				}
+				if err := s.makeRoom(s.Dir, demand{bytes: 1}); !IsFull(err) {
+					t.Errorf("new data gets %v", err)
+				}
+				if s.state.Phase == origin.Following {
+					s.Reserve = 1 << 20
+					sc.replaceAll(t, s)
+				} else { // a holder stores its hashes, by which a renamed file is found
+					check(t, s.Scan(t.Context(), sc.Copy.ID))
+				}
+				time.Sleep(2 * retention.MaxAge)
+				sc.maintain(t, s)
+			})
+			if !maps.Equal(old, sc.oldFiles(t)) {
+				t.Error("the files of the old points have changed")
+			}
+			sc.config.Reserve = 1
+			sc.visit(t, sc.expectConverted)
+			sc.visit(t, sc.compare)
+			sc.expectAlone(t)
+		})
+	}
+}
+
+// replaceAll gives a standby a version without any of its files. It drops the new points, so that they protect nothing.
+func (sc *scene) replaceAll(t *testing.T, s *Store) {
+	check(t, s.Scan(t.Context(), sc.Copy.ID))
+	check(t, s.Begin(t.Context(), 0, false))
+	for _, p := range slices.Backward(s.index.SortedPaths()) {
+		if !tree.IsRoot(p) {
+			check(t, s.Receive(t.Context(), []tree.Op{{Verb: tree.Remove, Path: p}}))
+		}
+	}
+	sc.Copy.Version.Number++
+	sc.Folder = nil
+	check(t, s.Commit(t.Context(), Commit{Copy: sc.Copy, Sums: s.index.Sums()}))
+	check(t, s.Checkpoint(t.Context()))
+	for _, p := range s.states.List() {
+		if p.Number > s.state.Anchor.Number {
+			check(t, s.states.Drop(t.Context(), p.Number))
+		}
+	}
+}
+
+// expectAlone reads all states without the files.
+func (sc *scene) expectAlone(t *testing.T) {
+	check(t, os.RemoveAll(sc.config.Layout.Dirs[0]))
+	saved, err := OpenSaved(sc.config)
+	check(t, err)
+	defer saved.Close()
+	for _, want := range sc.States {
+		want.compare(t, saved.(*Store))
+	}
+}
+
+func TestKeptStatesWaitForALaterOpen(t *testing.T) {
+	for name, hinder := range map[string]func(*Config){
+		"no room":        func(c *Config) { c.Reserve = math.MaxInt64 / 2 },
+		"paused program": func(c *Config) { c.Paused = func() bool { return true } },
+	} {
+		t.Run(name, func(t *testing.T) {
+			sc := unpackScene(t, release07, "holder-finished", t.TempDir())
+			old := sc.oldFiles(t)
+			unhindered := sc.config
+			hinder(&sc.config)
+			sc.visit(t, func(t *testing.T, s *Store) {
+				if s.Unconverted() == nil || !s.Copy().Whole || !maps.Equal(old, sc.oldFiles(t)) {
+					t.Errorf("the copy is %+v, and the conversion says: %v", s.Copy(), s.Unconverted())
+				}
+			})
+			sc.config = unhindered
+			sc.visit(t, sc.expectConverted)
+			sc.visit(t, sc.compare)
+		})
+	}
+}
+
+func TestDamagedKeptStateIsSetAside(t *testing.T) {
+	sc := unpackScene(t, release07, "holder-finished", t.TempDir())
+	name := sc.config.Dir + "/points/0000000000000002.kept"
+	check(t, os.Truncate(name, int64(len(sc.oldFiles(t)[name])-1)))
+	sc.visit(t, func(t *testing.T, s *Store) {
+		if sc.oldFiles(t)[name+".damaged"] == "" || s.Notes().DamagedFile != name || s.Unconverted() != nil {
+			t.Errorf("the notes are %+v, and the conversion says: %v", s.Notes(), s.Unconverted())
+		}
+	})
 }
 
 // unpackScene puts the folder "data" and the directory "private" into dir.

@@ -19,14 +19,14 @@ var migrationCuts = flag.Int("migration-cuts", 24, "power cuts for each scene of
 // A copy of format 2 is opened on ext4, whose writes to its device are recorded. Each state that a power cut
 // could leave is mounted, and must have all saved states.
 func TestMigrationSurvivesPowerCuts(t *testing.T) {
-	for _, name := range []string{"standby", "replaying", "holder"} {
-		t.Run(name, func(t *testing.T) { cutScene(t, name, func(*scene) {}) })
+	for name, revision := range map[string]string{"standby": release04, "replaying": release04, "holder": release04, "standby-begun": release07} {
+		t.Run(name, func(t *testing.T) { cutScene(t, revision, name, func(*scene) {}) })
 	}
 }
 
 // The newer points go, so the packs that they share with the oldest one are rewritten.
 func TestCleaningSurvivesPowerCuts(t *testing.T) {
-	cutScene(t, "standby", func(sc *scene) {
+	cutScene(t, release04, "standby", func(sc *scene) {
 		sc.visit(t, func(t *testing.T, s *Store) {
 			sc.maintain(t, s)
 			oldest := slices.IndexFunc(sc.States, func(state sceneState) bool { return !state.Point.Kept })
@@ -38,12 +38,12 @@ func TestCleaningSurvivesPowerCuts(t *testing.T) {
 	})
 }
 
-func cutScene(t *testing.T, name string, prepare func(*scene)) {
+func cutScene(t *testing.T, revision, name string, prepare func(*scene)) {
 	testenv.Root(t)
 	recorded := filepath.Join(t.TempDir(), "disk")
 	disk := lab.Disk(t, recorded)
 	card := lab.NewCard(t, recorded, 48)
-	sc := unpackScene(t, lab.FourthRelease, name, card.Dir)
+	sc := unpackScene(t, revision, name, card.Dir)
 	prepare(sc)
 	check(t, smallfile.SyncDir(recorded))
 	card.Written()
@@ -72,6 +72,7 @@ func cutScene(t *testing.T, name string, prepare func(*scene)) {
 		check(t, recording.State(at, mode, uint64(at)).Materialise(image))
 		card.Mount(image)
 		if !t.Run(fmt.Sprint(at-first, "-", mode), func(t *testing.T) {
+			sc.visit(t, sc.expectConverted)
 			sc.visit(t, sc.compare)
 			sc.visit(t, sc.maintain)
 			sc.visit(t, sc.compare)
