@@ -3,8 +3,8 @@
 #
 #   bench/data.sh figures [MB [FILES]]    lag, writes, traffic and memory; needs rsync, and litestream from conda-forge
 #   bench/data.sh costs [SCALE [PATTERN [FLAG...]]]
-#                                         BenchmarkCostPATTERN beside release 0.4, such as 1 'Move/closes/present'; SCALE is 0.1
-#   bench/data.sh costs 1 Downtime        a planned move with 1 GB of SQLite on slow cards, beside release 0.5
+#                                         BenchmarkCostPATTERN beside the last release, such as 1 'Move/closes/present'; SCALE is 0.1
+#   bench/data.sh costs 1 Downtime        a planned move with 1 GB of SQLite on slow cards, beside the last release
 #   bench/data.sh slow-card               a first copy to a card of 2 MB/s
 #   bench/data.sh limits                  500,000 files and a sparse one of 32 GiB; needs 5 GB
 #   bench/data.sh faults N [CLUSTERS]     N faults on each of several clusters with a SQLite program

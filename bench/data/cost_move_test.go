@@ -74,8 +74,8 @@ func (c *costBench) moveDatabase(ending string) {
 // BenchmarkCostDowntime moves 1 GB of SQLite between slow cards. The database fits into the memory, but is not in it.
 func BenchmarkCostDowntime(b *testing.B) {
 	var before float64
-	b.Run(lab.FifthRelease, func(b *testing.B) {
-		c := newCostBench(b, lab.ReleaseBinary(b, lab.FifthRelease))
+	b.Run(lab.LastRelease, func(b *testing.B) {
+		c := newCostBench(b, lab.ReleaseBinary(b, lab.LastRelease))
 		c.releaseLimit = *costLimit // without its figure there is no ratio
 		before = c.moveUncached()
 	})
@@ -83,7 +83,7 @@ func BenchmarkCostDowntime(b *testing.B) {
 		c := newCostBench(b, "")
 		down := c.moveUncached()
 		if before > 0 {
-			c.report(down/before, "of-"+lab.FifthRelease)
+			c.report(down/before, "of-"+lab.LastRelease)
 		}
 	})
 }

@@ -63,7 +63,7 @@ type costBench struct {
 // eachRelease runs a benchmark for the present code and for the last release.
 func eachRelease(b *testing.B, run func(*costBench)) {
 	b.Run("present", func(b *testing.B) { run(newCostBench(b, "")) })
-	b.Run(lab.FourthRelease, func(b *testing.B) { run(newCostBench(b, lab.ReleaseBinary(b, lab.FourthRelease))) })
+	b.Run(lab.LastRelease, func(b *testing.B) { run(newCostBench(b, lab.ReleaseBinary(b, lab.LastRelease))) })
 }
 
 func newCostBench(b *testing.B, release string) *costBench {

@@ -147,7 +147,7 @@ func findSaved(name string, copies []replica.DeviceCopy, id uint64) (replica.Sav
 }
 
 func unheard(copies []replica.DeviceCopy) string {
-	if i := slices.IndexFunc(copies, func(c replica.DeviceCopy) bool { return c.Error != "" && c.Format == 0 }); i >= 0 {
+	if i := slices.IndexFunc(copies, replica.DeviceCopy.Silent); i >= 0 {
 		return ", but " + copies[i].DeviceName + " has not answered"
 	}
 	return ""

@@ -166,12 +166,3 @@ func TestImportBeyondTheMemoryIsRefused(t *testing.T) {
 		t.Errorf("%s%v", out, err)
 	}
 }
-
-func TestArchivesWithAnEarlierRelease(t *testing.T) {
-	t.Parallel()
-	c := newMissedWrite(t)
-	user := archivistOn(t, c.holder, c.Dirs[c.holder])
-	user.types("edgeraft data export notes t.tgz")
-	user.unpacksToData("t.tgz")
-	user.types("echo changed >$DATA/db; edgeraft data import --yes notes t.tgz; cat $DATA/db", "earlier release", "stale")
-}

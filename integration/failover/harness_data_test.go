@@ -2,7 +2,6 @@ package failover
 
 import (
 	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
 	"io/fs"
@@ -11,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -145,55 +143,4 @@ func folderContent(c *harness.Folders, a *harness.Agent, aside bool) map[string]
 		return nil
 	})
 	return all
-}
-
-// missedWrite is a service of release 0.4 with a holder and a standby.
-type missedWrite struct {
-	*harness.Folders
-	holder, standby *harness.Agent
-	token           uint64
-}
-
-func newMissedWrite(t *testing.T) *missedWrite {
-	c := &missedWrite{Folders: &harness.Folders{Cluster: harness.ReleasedCluster(t, lab.FourthRelease), Dirs: map[*harness.Agent]string{}, Proc: map[*harness.Agent]*lab.Process{}}}
-	c.holder = c.Agents[0]
-	c.standby = c.Agents[1]
-	c.Dirs[c.holder] = t.TempDir()
-	c.Dirs[c.standby] = t.TempDir()
-	c.write("stale")
-	c.wrap(c.holder)
-	awaitHolder(c.Folders, "notes", 0, c.holder)
-	c.wrap(c.standby)
-	_, c.token = awaitHolder(c.Folders, "notes", 0, c.holder, c.standby)
-	return c
-}
-
-func (c *missedWrite) wrap(a *harness.Agent) {
-	args := a.CommandLine("lock", "--restart", "--data", c.Dirs[a], "notes", "--", "sleep", "1000")
-	c.Proc[a] = c.Net.Start(a.Number, lab.Command{Name: "the notes of " + a.Name(), Env: a.Env, Args: args})
-}
-
-// stop ends a wrapper in order.
-func (c *missedWrite) stop(a *harness.Agent) {
-	if err := syscall.Kill(c.Proc[a].PID(), syscall.SIGTERM); err != nil {
-		c.T.Fatal(err)
-	}
-	lab.Eventually(c.T, "the wrapper ends", time.Minute*harness.Slowness, func() error {
-		if c.Proc[a].Running() {
-			return errors.New("it runs")
-		}
-		return nil
-	})
-}
-
-// write always leaves the same date on the first holder. So while no wrapper watches, it leaves what a missed write
-// does: a file that differs from its stored hashes, and from the standby's copy.
-func (c *missedWrite) write(text string) {
-	name := c.Dirs[c.holder] + "/db"
-	if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
-		c.T.Fatal(err)
-	}
-	if err := os.Chtimes(name, time.Time{}, time.Unix(1e9, 0)); err != nil {
-		c.T.Fatal(err)
-	}
 }

@@ -17,16 +17,7 @@ import (
 // Each release is the holder of the other in turn. In the end, what the earlier one has saved is restored.
 func TestUpgradeOfData(t *testing.T) {
 	t.Parallel()
-	for _, revision := range []string{lab.ThirdRelease, lab.FourthRelease, lab.FifthRelease, lab.SixthRelease} {
-		t.Run(revision, func(t *testing.T) {
-			t.Parallel()
-			upgradeOfData(t, revision)
-		})
-	}
-}
-
-func upgradeOfData(t *testing.T, revision string) {
-	c := &harness.Folders{Cluster: harness.ReleasedCluster(t, revision), Dirs: map[*harness.Agent]string{}, Proc: map[*harness.Agent]*lab.Process{}}
+	c := &harness.Folders{Cluster: harness.ReleasedCluster(t, lab.LastRelease), Dirs: map[*harness.Agent]string{}, Proc: map[*harness.Agent]*lab.Process{}}
 	one := c.Agents[0]
 	two := c.Agents[1]
 	run := func(a *harness.Agent) {
@@ -47,13 +38,31 @@ func upgradeOfData(t *testing.T, revision string) {
 			t.Fatalf("the program runs on %v, want %q", got, want)
 		}
 	}
+	// The commands of one release work with the holder and the saved states of the other.
+	commandsFrom := func(a, holder *harness.Agent) {
+		t.Helper()
+		archive := t.TempDir() + "/notes.tar"
+		a.Must("data", "verify", "notes")
+		for _, s := range savedStates(a, "notes") {
+			a.Must("data", "export", "notes", "--id", fmt.Sprint(s.ID), "-")
+		}
+		a.Must("data", "export", "notes", archive)
+		want := folderContent(c, holder, false)["list"]
+		if out := a.Must("data", "import", "--yes", "notes", archive); strings.Contains(out, "earlier release") {
+			t.Errorf("the import misses an announcement:\n%s", out)
+		}
+		_, token = awaitHolder(c, "notes", token, one, two)
+		if got := folderContent(c, holder, false); got["list"] != want {
+			t.Fatalf("after the import, the program runs on %v, want %q", got, want)
+		}
+	}
 	upgrade := func(a *harness.Agent) {
 		c.Proc[a].Kill()
 		a.Upgrade()
 		run(a)
 		lab.Eventually(t, "the new release answers", time.Minute, func() error {
 			copies, err := replica.Copies(t.Context(), a.Client, "notes")
-			if !slices.ContainsFunc(copies, func(c replica.DeviceCopy) bool { return c.DeviceName == a.Name() && c.Format > 0 }) {
+			if !slices.ContainsFunc(copies, func(c replica.DeviceCopy) bool { return c.DeviceName == a.Name() && !c.Silent() }) {
 				return fmt.Errorf("%+v, %v", copies, err)
 			}
 			return nil
@@ -87,8 +96,10 @@ func upgradeOfData(t *testing.T, revision string) {
 	})
 	write(one, "list", "milk, eggs, tea")
 	moveTo(two, "milk, eggs, tea")
+	commandsFrom(one, two)
 	write(two, "list", "tea, and more of it")
 	moveTo(one, "tea, and more of it")
+	commandsFrom(two, one)
 	moveTo(two, "tea, and more of it")
 	upgrade(one)
 

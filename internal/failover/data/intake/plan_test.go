@@ -36,7 +36,7 @@ func planOf(t *testing.T, script string, change func(*Survey), folders ...string
 		change(&survey)
 	}
 	archive := bytes.NewReader(run(script))
-	return NewPlan(io.NewSectionReader(archive, 0, archive.Size()), folders, Device{Places: [][]string{layout.Dirs}, Owners: layout.Owners, Survey: &survey})
+	return NewPlan(io.NewSectionReader(archive, 0, archive.Size()), folders, Device{Places: [][]string{layout.Dirs}, Owners: layout.Owners, Survey: survey})
 }
 
 func listing(t *testing.T, plan *Plan, verb tree.Verb, describe func(tree.Op) string) string {

@@ -28,7 +28,7 @@ type Survey struct {
 	Landmarks []byte `json:"landmarks"`
 	// Partial is true if names at the top may be missing.
 	Partial bool `json:"partial,omitempty"`
-	// Exclude has the patterns of the service. Release 0.5 does not tell them, and only then is it nil.
+	// Exclude has the patterns of the service. It is never nil, which release 0.7 would take for unknown patterns.
 	Exclude []string `json:"exclude"`
 	// Usage has the present data, and Disks the disk, of each folder.
 	Usage []Usage `json:"usage"`

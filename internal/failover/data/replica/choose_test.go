@@ -30,7 +30,7 @@ func (*restartingDevice) Status(context.Context) (api.Status, error) {
 
 func (d *restartingDevice) CallProgram(ctx context.Context, _, topic, _ string, _ []byte) ([]byte, error) {
 	if topic == topicDescribe {
-		return json.Marshal(Description{Started: time.Unix(d.restarts.Load(), 0)})
+		return json.Marshal(Description{Verifies: true, Started: time.Unix(d.restarts.Load(), 0)})
 	}
 	d.restarts.Add(1)
 	clock.Sleep(ctx, time.Minute)
@@ -44,4 +44,18 @@ func TestChoiceEndsWithTheProcessThatHadIt(t *testing.T) {
 			t.Errorf("the command ends with: %v", err)
 		}
 	})
+}
+
+// oldDevice describes its copy as release 0.5 does.
+type oldDevice struct{ restartingDevice }
+
+func (*oldDevice) CallProgram(context.Context, string, string, string, []byte) ([]byte, error) {
+	return []byte(`{"format":2,"usable":true}`), nil
+}
+
+func TestTooOldDeviceIsRefused(t *testing.T) {
+	_, err := PlanImport(t.Context(), new(oldDevice), "app", "a", nil)
+	if err == nil || err.Error() != "attic: "+errTooOld.Error() {
+		t.Errorf("the import ends with: %v", err)
+	}
 }

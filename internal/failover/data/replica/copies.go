@@ -3,6 +3,7 @@ package replica
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sort"
@@ -16,8 +17,10 @@ import (
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 )
 
-// describeFormat tells a device that has the calls for saved states from one of release 0.3, which has 0.
+// describeFormat is only sent. Release 0.7 refuses to export or import on a device without it.
 const describeFormat = 2
+
+var errTooOld = errors.New("its supervisor or `edgeraft lock` is too old for this command; upgrade the device, and restart that")
 
 // Description tells of the copy on one device.
 type Description struct {
@@ -36,9 +39,8 @@ type Description struct {
 	Chosen time.Time `json:"chosen,omitzero"`
 	// Started tells one process of that device from the next.
 	Started time.Time `json:"started,omitzero"`
-	// Surveys is true if the device answers topicSurvey.
-	Surveys bool `json:"surveys,omitempty"`
-	// Verifies is true if it answers topicVerify.
+	// Surveys and Verifies are always sent, because release 0.7 calls topicSurvey and topicVerify only if they are true.
+	Surveys  bool `json:"surveys,omitempty"`
 	Verifies bool `json:"verifies,omitempty"`
 	// Trash is the size of the removed files that its restore points keep.
 	Trash int64 `json:"trash,omitempty"`
@@ -76,6 +78,10 @@ func Describe(ctx context.Context, agent Agent, name, device string) (Descriptio
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	d, err := call[Description](ctx, agent, name, topicDescribe, device, describeRequest{Points: true, Broken: true})
+	// Every command begins here. A device without Verifies lacks some of their calls, for which they would wait for ever.
+	if err == nil && !d.Verifies {
+		return Description{}, errTooOld
+	}
 	return d, cmp.Or(err, outcome{Refusal: d.Broken}.err())
 }
 
@@ -139,6 +145,9 @@ type DeviceCopy struct {
 
 	tag uint64
 }
+
+// Silent reports whether the device has told nothing. One whose copy is broken still tells of its saved states.
+func (c DeviceCopy) Silent() bool { return c.Error != "" && c.Broken == "" }
 
 // Copies asks all devices that have the program or its current data. They are ordered by name.
 func Copies(ctx context.Context, agent Agent, name string) ([]DeviceCopy, error) {

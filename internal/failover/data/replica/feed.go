@@ -196,9 +196,9 @@ func (t *tenure) send(ctx context.Context, device string, f *feed) {
 		if sender.Worn && confirmed {
 			pause(ctx, min(wornInterval, t.MaxLoss()/lossShare), f.hurry)
 		}
-		// The call after a version tells what is safe. A standby of an earlier release expects one soon after each.
+		// The call after a version tells what is safe.
 		beat := time.After(heartbeat)
-		if v.Number == number && sender.Patient() {
+		if v.Number == number {
 			beat = tick.After(t.idleBeat())
 		}
 		number = v.Number

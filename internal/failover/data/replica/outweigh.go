@@ -19,10 +19,7 @@ const (
 // Outweighs reports whether a device's own data must not yield to that of the service without a person.
 // beganEmpty is that of the api.DataSet.
 func Outweighs(own, service store.Extent, beganEmpty bool) bool {
-	switch {
-	case service.Entries == 0: // the holder's release does not tell
-		return beganEmpty && own.Size > 0
-	case beganEmpty:
+	if beganEmpty {
 		return own.Size > service.Size
 	}
 	return own.Size > service.Size+max(stockBytes, service.Size/stockShare)

@@ -87,7 +87,7 @@ func (r *Replica) checkChoice(ctx context.Context, c chooseRequest) error {
 }
 
 // keepHalted repeats the request until ctx ends. It calls stopped when no other device runs the program, or when the holder
-// does not answer, as one of an earlier release.
+// does not answer.
 func (r *Replica) keepHalted(ctx context.Context, c chooseRequest, stopped func()) {
 	var holder string // the last one that has answered
 	for heard := time.Now(); ctx.Err() == nil; clock.Sleep(ctx, retryPause) {

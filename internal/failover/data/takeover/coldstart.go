@@ -48,9 +48,8 @@ func (c ColdStart) Check(set api.DataSet, peers map[string]Peer) error {
 		peer, answered := peers[m.ID]
 		switch {
 		case m.Self || !slices.Contains(set.Current, m.ID):
-		// The holder is back or has been heard, so this is no cold start any more. Release 0.5 does not send
-		// KnowsHolder, but only a former holder has a Live version.
-		case peer.KnowsHolder || peer.Version == peer.Version.Live():
+		// The holder is back or has been heard, so this is no cold start any more.
+		case peer.KnowsHolder:
 			return nil
 		case answered || m.Drained:
 		case mayBeBooting(m):

@@ -23,7 +23,6 @@ func TestColdStart(t *testing.T) {
 		"the time is over":             {start: ColdStart{Age: BootPatience}},
 		"this device knows the holder": {start: ColdStart{KnowsHolder: true}},
 		"a peer knows the holder":      {peers: map[string]Peer{"b": {KnowsHolder: true}}},
-		"a holder of 0.5 is back":      {peers: map[string]Peer{"b": {Copy: Copy{Version: Version{Token: 1}.Live()}}}},
 		"drained":                      {peers: standby, silent: api.Member{Drained: true}},
 		"failed since the start":       {peers: standby, silent: api.Member{LastContactMS: new(int64(5000))}},
 		"has sent its first packet":    {peers: standby, silent: api.Member{LastContactMS: new(int64(10))}, want: "c"},

@@ -28,7 +28,6 @@ func TestDecide(t *testing.T) {
 		want   error
 	}{
 		"newer":             {"c", Peer{Copy: newer, Fitness: Fit}, ErrYield},
-		"earlier release":   {"c", Peer{Copy: newer}, ErrYield},
 		"former holder":     {"c", Peer{Copy: formerHolder, Fitness: Fit}, ErrYield},
 		"without a network": {"c", Peer{Copy: newer, Fitness: Pending}, ErrYield},
 		"starting":          {"c", Peer{Starting: true}, ErrYield},

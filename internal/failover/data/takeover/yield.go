@@ -8,7 +8,7 @@ import (
 // Fitness tells whether a device could run the program. The values are sent to other devices.
 type Fitness string
 
-// A device of an earlier release sends no Fitness, and counts as Fit.
+// The values of Fitness.
 const (
 	Fit Fitness = "fit"
 	// Pending means that the obstacle may pass by itself, as when the device has no network address yet.

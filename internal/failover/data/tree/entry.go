@@ -57,9 +57,8 @@ func plainMode(kind Kind, mode uint32) uint32 {
 	return mode & modeBits
 }
 
-// Listed returns the form in which a standby names an entry to a holder, which may only know the first
-// format. What that lacks becomes a digest in the place of the owner. So such a holder finds a difference,
-// and sends a Put; any other compares with the Listed form of its own entry.
+// Listed returns the form in which a standby names an entry to a holder. What Plain leaves out becomes a digest in the
+// place of the owner. The holder compares that with the Listed form of its own entry.
 func (m Meta) Listed() Meta {
 	plain := m.Plain()
 	if plain != m {

@@ -30,7 +30,7 @@ func TestNewPropertiesLeaveTheOutline(t *testing.T) {
 		}
 		// The first format ends at Link.
 		if d := (decoder{rest: put(m)[5:]}); d.number() <= int64(Link) {
-			t.Errorf("an old standby would take %+v for a plain entry", m)
+			t.Errorf("a reader of the first format would take %+v for a plain entry", m)
 		}
 		if l := m.Listed(); l != l.Plain() || listed[l] {
 			t.Errorf("%+v is listed as %+v", m, l)

@@ -11,8 +11,7 @@ import (
 // MaxBatch is the most bytes in a batch, which is a sequence of encoded operations.
 const MaxBatch = 512 << 10
 
-// extendedFlag is added to the Kind of a Meta that is not Plain, and its Attributes follow. A release that
-// only knows the first format refuses that Kind.
+// extendedFlag is added to the Kind of a Meta that is not Plain, and its Attributes follow.
 const extendedFlag = 4
 
 // ErrMalformed means that bytes are no valid batch.

@@ -70,8 +70,8 @@ type request struct {
 	Safe    takeover.Version `json:"safe,omitzero"`
 	// Suspect asks the receiver to keep what the next version changes. It names a file for people.
 	Suspect string `json:"suspect,omitempty"`
-	// Window, in an offer, is the number of calls that the sender would like to have under way. It also
-	// announces that the sender knows MovesFrom.
+	// Window, in an offer, is the number of calls that the sender would like to have under way. It is at least 1, or a
+	// receiver of release 0.7 would take no tree.Move.
 	Window int `json:"window,omitempty"`
 	// Settle asks the receiver to give its folders the last version. It comes between two versions.
 	Settle bool `json:"settle,omitempty"`
@@ -86,7 +86,7 @@ type answer struct {
 	Sums     tree.Sums `json:"sums,omitzero"`
 	Contents []byte    `json:"contents,omitempty"` // the sum of the hashes of each listed entry
 	Worn     bool      `json:"worn,omitempty"`     // the receiver asks for fewer versions
-	Window   int       `json:"window,omitempty"`   // that the receiver grants
+	Window   int       `json:"window,omitempty"`   // that the receiver grants; without one, release 0.7 sends idle calls more often
 	// Packing asks that a planned move wait, because the saved states of the receiver do not stand alone yet.
 	Packing bool `json:"packing,omitempty"`
 	// MovesFrom is the size from which renamed files are worth a tree.Move. It is 0 while the receiver takes none.

@@ -149,6 +149,3 @@ func (s *Sender) encode(req request, body []byte) ([]byte, error) {
 	s.paidUntil = began.Add(max(s.paidUntil.Sub(began), 0) + compressShare*time.Since(began))
 	return message, err
 }
-
-// Patient reports whether the receiver allows for longer pauses between the calls of an idle stream.
-func (s *Sender) Patient() bool { return s.granted > 0 }

@@ -114,7 +114,7 @@ func (r *Receiver) serveNext(ctx context.Context, req request, compressed []byte
 }
 
 func (r *Receiver) answer(req request, a answer, body []byte) (_ []byte, err error) {
-	if r.window > 0 && r.Sink == nil {
+	if r.Sink == nil {
 		a.MovesFrom = r.Store.MovesFrom()
 	}
 	r.seq = req.Seq
@@ -153,7 +153,7 @@ func (r *Receiver) prepare(ctx context.Context, o Offer) error {
 	if r.Sink != nil {
 		return asStoreError(r.Sink.Begin(o.Used))
 	}
-	// The version on which a holder has started becomes a restore point. A holder of release 0.4 needs its blocks.
+	// The version on which a holder has started becomes a restore point.
 	if r.Store.Behind() && r.Store.Copy().Version.Live() != o.Run {
 		if err := r.Store.Checkpoint(ctx); err != nil {
 			return StoreError{err}

@@ -14,7 +14,7 @@ import (
 )
 
 // stateBytes is the usual size of the file of a State. The file has the same frame twice, and each copy begins a block.
-// Release 0.5 writes and reads only the first copy.
+// A file of release 0.5 has only the first copy.
 const stateBytes = 2 * tree.BlockSize
 
 // readState returns the body of an intact frame, or nil. It reports damage, and notes a file that lacks one of its
