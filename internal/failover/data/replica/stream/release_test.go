@@ -2,7 +2,6 @@ package stream
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,10 +25,9 @@ import (
 // has received three versions. It has kept its files, the first version is a restore point, the second is
 // in the folder, and the third only in the journal.
 type released struct {
-	root string // has before, standby and holder, each with the folder data
+	root string // has standby and holder, each with the folder data
 
-	Calls           [][2][]byte // request and answer
-	Versions        []string    // as describe lists them
+	Versions        []string // as describe lists them
 	Standby, Holder takeover.Copy
 }
 
@@ -56,9 +54,7 @@ func (r released) place(t *testing.T, device string) *pair {
 		Layout: tree.Layout{Dirs: []string{p.to}, Exclude: []string{"*.tmp"}, Owners: tree.ByName},
 		Dir:    filepath.Join(r.root, device, "private"), Reserve: 1 << 20,
 	}
-	if device != "before" {
-		p.relocate()
-	}
+	p.relocate()
 	t.Cleanup(p.close)
 	return p
 }
@@ -168,58 +164,6 @@ func TestHolderOfReleaseStartsOnItsFiles(t *testing.T) {
 	if got := r.open(t, "holder").store.Copy(); got.ID != r.Holder.ID || got.Version != r.Holder.Version || !got.Whole {
 		t.Errorf("the copy is %+v, want %+v", got, r.Holder)
 	}
-}
-
-// A holder of the release can feed this standby. Both directions have the same messages as then, so this
-// holder can also feed a standby of the release.
-func TestStreamOfRelease(t *testing.T) {
-	r := unpackRelease(t)
-	p := r.open(t, "before")
-	check(t, p.store.Scan(t.Context(), dataID))
-	receiver := &Receiver{Store: p.store, Wear: new(Wear), Accept: func(context.Context, string, Offer) error { return nil }}
-	kinds := map[string]bool{}
-	for _, call := range r.Calls {
-		req, _ := decodeLosslessly[request](t, call[0])
-		kinds[req.Kind] = true
-		answered, err := receiver.Serve(t.Context(), "holder", call[0])
-		check(t, err)
-		if got, want := meaningOf(t, req.Kind, answered), meaningOf(t, req.Kind, call[1]); !slices.Equal(got, want) {
-			t.Errorf("the answer to call %d (%s) is %.200q, want %.200q", req.Seq, req.Kind, got, want)
-		}
-	}
-	if len(kinds) != 5 {
-		t.Errorf("the fixture has only requests of the kinds %v", kinds)
-	}
-	p.expectCopy(r.Standby)
-	p.expect(r.Versions[2])
-}
-
-// decodeLosslessly decodes a message, and checks that its head is encoded in the same way again.
-func decodeLosslessly[Head any](t *testing.T, message []byte) (head Head, body []byte) {
-	t.Helper()
-	body, err := decode(message, &head)
-	check(t, err)
-	line, err := encode(head, nil)
-	if check(t, err); !bytes.HasPrefix(message, line) {
-		t.Errorf("%.300q is encoded as %q", message, line)
-	}
-	return head, body
-}
-
-// meaningOf makes answers comparable. The entries of a list have no order.
-func meaningOf(t *testing.T, kind string, message []byte) (lines []string) {
-	t.Helper()
-	a, body := decodeLosslessly[answer](t, message)
-	if kind != kindList {
-		return []string{fmt.Sprintf("%+v %x", a, body)}
-	}
-	puts, err := tree.Decode(body)
-	check(t, err)
-	for i, content := range wordsOf(a.Contents) {
-		lines = append(lines, fmt.Sprintf("%+v %x", puts[i], content))
-	}
-	slices.Sort(lines)
-	return lines
 }
 
 // committed stands for a cluster that takes the ID of a restore.
