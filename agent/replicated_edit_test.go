@@ -3,8 +3,6 @@ package agent_test
 import (
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -255,32 +253,4 @@ func TestObjectIsReadWithoutALeader(t *testing.T) {
 	}
 	s.runPackaged(1)
 	started.propose("1", "6")
-}
-
-// TestObjectBesideAnEarlierAgent: the answers are those of release 0.4.
-func TestObjectBesideAnEarlierAgent(t *testing.T) {
-	s := newSite(t, 1, 1)
-	p := s.foundPackaged(0)
-	c := p.through(func(w http.ResponseWriter, r *http.Request) bool {
-		q := r.URL.Query()
-		switch {
-		case strings.HasSuffix(r.URL.Path, "/stopped") || strings.Contains(r.URL.Path, "/writer"):
-			w.WriteHeader(http.StatusNotFound)
-			io.WriteString(w, `{"error":{"code":"not_found","message":"there is no such call"}}`)
-		case q.Has("later") || q.Has("stored") || (strings.HasSuffix(r.URL.Path, "/follow") && q.Has("consistency")):
-			w.WriteHeader(http.StatusBadRequest)
-			io.WriteString(w, `{"error":{"code":"bad_request","message":"the query parameter is unknown here"}}`)
-		default:
-			return false
-		}
-		return true
-	})
-	old := s.open(c, bank(0), replicated.Options{})
-	old.reported("too old")
-	old.propose("5", "5")
-	s.open(c, bankV2(), replicated.Options{Stale: true}).propose("5", "9")
-	if err := old.Wait(s.ctx); !errors.Is(err, replicated.ErrOutdated) || len(old.reports) > 0 {
-		t.Errorf("the old program ends with %v, after %d reports", err, len(old.reports))
-	}
-	s.open(c, bankV2(), replicated.Options{Stale: true}).propose("5", "13")
 }

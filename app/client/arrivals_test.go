@@ -74,12 +74,12 @@ func TestTopicsWaitForArrivals(t *testing.T) {
 	}
 }
 
-func TestTopicsWaitByThemselvesAtAnEarlierAgent(t *testing.T) {
+func TestTopicsWaitByThemselvesAfterARefusal(t *testing.T) {
 	subscribed := make(chan struct{})
 	emptied, served := serveTopics(t, func(w http.ResponseWriter, _ *http.Request) {
 		<-subscribed
-		w.WriteHeader(http.StatusNotFound)
-		fmt.Fprintf(w, `{"error":{"code":%q}}`, api.CodeNotFound)
+		w.WriteHeader(http.StatusTooManyRequests)
+		fmt.Fprintf(w, `{"error":{"code":%q}}`, api.CodeTooMany)
 	})
 	<-emptied
 	<-emptied

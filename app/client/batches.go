@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -34,11 +33,7 @@ func (c *Client) PutJobsViaOutbox(ctx context.Context, queue string, values [][]
 func askForBatch[T any](ctx context.Context, c *Client, r call, values [][]byte) (T, error) {
 	r.json = api.BatchOf(values)
 	r.keyed = true
-	answer, err := ask[T](ctx, c, r)
-	if Code(err) == api.CodeNotFound {
-		err = fmt.Errorf("upgrade the agent, because it knows no batches: %w", err)
-	}
-	return answer, err
+	return ask[T](ctx, c, r)
 }
 
 // TakeJobs is TakeJob for a batch of up to size jobs. BeginJob, WatchJob, FinishJob, FailJob and ReturnJob take its

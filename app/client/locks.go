@@ -73,7 +73,7 @@ func (c *Client) RenewLock(ctx context.Context, name string, token uint64) (api.
 }
 
 // RenewLockLate is RenewLock for a caller that may get the answer after 80 % of the TTL since its last renewal,
-// and has frozen its program by then. An agent of an earlier release answers with api.CodeBadRequest.
+// and has frozen its program by then.
 func (c *Client) RenewLockLate(ctx context.Context, name string, token uint64) (api.Lock, error) {
 	return c.WithTimeout(0).lock(ctx, name, "renew", url.Values{"token": {strconv.FormatUint(token, 10)}, "late": {"true"}})
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
@@ -89,10 +88,6 @@ func (o *Object) planReplay(ctx context.Context) error {
 	}
 	stale := !o.isOpened()
 	found, err := o.writers(ctx, stale)
-	if client.Code(err) == api.CodeNotFound { // the stream tells of a deleted object
-		o.report(fmt.Errorf("the agent is too old to record what the callers of %s see, so an edited Apply repeats past commands unchecked; upgrade it", o.name))
-		return nil
-	}
 	if err != nil {
 		return fmt.Errorf("read its writers: %w", err)
 	}

@@ -145,7 +145,7 @@ func (o *Object) tell(ctx context.Context) error {
 	}
 }
 
-// tellFinding reports false if the call is to be repeated. An agent of release 0.4 refuses it for good.
+// tellFinding reports false if the call is to be repeated.
 func (o *Object) tellFinding(ctx context.Context, due finding, reason error) bool {
 	ctx, cancel := context.WithTimeout(ctx, tellTimeout)
 	defer cancel()
