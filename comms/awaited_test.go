@@ -321,15 +321,3 @@ func TestSilentDeviceGetsNoRepetitionsUntilItReturns(t *testing.T) {
 		receiveNote(t, b, 9)
 	})
 }
-
-// Release 0.5 offers flows without a second byte, and would drop a short piece.
-func TestEarlierReleaseGetsNoShortPieces(t *testing.T) {
-	a := listen(t, alice)
-	d := offeringDevice(t, a)
-	a.Send(awaited(note(alice, bob, 1)))
-	for _, plain := d.receive(); plain[0] != kindMessage; _, plain = d.receive() {
-		if plain[0] == kindPiece {
-			t.Fatalf("the device got %q", plain)
-		}
-	}
-}

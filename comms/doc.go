@@ -33,10 +33,10 @@
 // simulated path. udpcomms/batch.go sends many packets in one system call, and package
 // internal/sys/bulk has the buffers of relayed calls.
 //
-// Devices offer flows to each other at the start of each session (offer.go). A device with an
-// earlier release gets short messages only once. If it makes no offer at all, it gets long messages
-// as fragments, in bursts with fixed pauses, and requests the missing ones. Links without addresses
-// carry fragments too. They lose no single packets, so they carry neither acks nor repetitions.
+// Devices offer flows to each other at the start of each session (offer.go). Until its offer has
+// arrived, a device gets short messages only once. It gets long messages as fragments, in bursts with
+// fixed pauses, and requests the missing ones. Links without addresses carry fragments too. They lose
+// no single packets, so they carry neither acks nor repetitions.
 //
 // # Choice of a link
 //

@@ -39,13 +39,13 @@ func (c *Comms) countAbandoned(messages int) {
 
 // flowsOver reports whether a message for these links can use the flow to a device. The caller holds mu.
 func (c *Comms) flowsOver(p *peer, use linkSet) bool {
-	return p.support >= takesPieces && use.has(c.addressed.index)
+	return p.takesFlow && use.has(c.addressed.index)
 }
 
 // takesShort reports whether a lane takes a short message now. The caller holds mu.
 func (c *Comms) takesShort(p *peer, in lane) bool {
 	switch {
-	case p.support < takesShortPieces || p.silent:
+	case !p.takesFlow || p.silent:
 		return false
 	case p.out.roundTrip.exceeds(c.cfg.AnswerTimeout / 2):
 		// The link is congested, or so long that a heartbeat makes up for a loss almost as soon as a repetition. Acks

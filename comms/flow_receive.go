@@ -11,13 +11,18 @@ func (c *Comms) receiveFlow(l *link, from raft.NodeID, plain []byte, now time.Ti
 	if l != c.addressed {
 		return dropMalformed
 	}
-	p := c.recordFlow(from)
+	c.mu.Lock()
+	p := c.peers[from]
+	c.mu.Unlock()
 	if p == nil {
 		return noDrop // recordSource has counted the packet
 	}
 	switch plain[0] {
 	case kindOffer:
-		c.receiveOffer(p, plain, now)
+		if len(plain) < 2 {
+			return dropMalformed
+		}
+		c.receiveOffer(p, plain[1], now)
 	case kindPiece:
 		return c.receivePiece(p, plain, now)
 	case kindAck:
@@ -37,17 +42,6 @@ func (c *Comms) receiveFlow(l *link, from raft.NodeID, plain []byte, now time.Ti
 		}
 	}
 	return noDrop
-}
-
-// recordFlow records that a device knows flows. It returns the entry of the device, or nil.
-func (c *Comms) recordFlow(from raft.NodeID) *peer {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	p := c.peers[from]
-	if p != nil {
-		p.support = max(p.support, takesPieces)
-	}
-	return p
 }
 
 func (c *Comms) receiveAck(p *peer, a ack, delay time.Duration, now time.Time) {

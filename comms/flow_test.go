@@ -15,12 +15,12 @@ func awaitFlow(t testing.TB, a, b *Comms) {
 	t.Helper()
 	for accepted := false; !accepted; {
 		for n := range uint64(5) { // the network may lose some
-			b.sendControl(a.self, control{link: b.addressed, packet: []byte{kindOffer}})
+			b.sendControl(a.self, control{link: b.addressed, packet: []byte{kindOffer, offerAsks}})
 			b.Send(note(b.self, a.self, n))
 		}
 		receive(t, a)
 		a.mu.Lock()
-		accepted = a.peers[b.self].support >= takesPieces
+		accepted = a.peers[b.self].takesFlow
 		a.mu.Unlock()
 	}
 }
@@ -65,7 +65,7 @@ func TestEntriesArriveInOrderOverABadNetwork(t *testing.T) {
 // offeringDevice returns a device that takes pieces from a, and acknowledges none.
 func offeringDevice(t *testing.T, a *Comms) *device {
 	d := newDevice(t, bob)
-	d.send(a, []byte{kindOffer})
+	d.send(a, []byte{kindOffer, offerAsks})
 	d.settle(a)
 	return d
 }
@@ -79,11 +79,25 @@ func TestVotesAndLateHeartbeatsOvertakeAFlow(t *testing.T) {
 	a.Send(vote)
 	a.Send(heartbeatAfter(2))
 	for _, want := range []raft.Message{vote, {From: alice, To: bob, Term: 1, Body: raft.AppendRequest{Commit: 2}}} {
-		got, err := wire.DecodeMessage(d.receiveKind(kindMessage)[1:])
+		got, err := wire.DecodeMessage(d.receiveUnordered())
 		if err != nil {
 			t.Fatal(err)
 		}
 		wantSame(t, got, want)
+	}
+}
+
+// receiveUnordered returns the next message to the device that has not waited in laneRaft.
+func (d *device) receiveUnordered() []byte {
+	for {
+		switch _, plain := d.receive(); plain[0] {
+		case kindMessage:
+			return plain[1:]
+		case kindPiece:
+			if x, data, _ := parsePiece(plain); x.lane == laneUnordered {
+				return data
+			}
+		}
 	}
 }
 
@@ -103,7 +117,7 @@ func TestLastPieceOfASnapshotStaysBehind(t *testing.T) {
 	wantSame(t, got, vote)
 }
 
-// The device restarts with a release that knows no flows.
+// The device restarts, and its new offer is lost.
 func TestDeviceWithoutAnOfferGetsFragments(t *testing.T) {
 	a := listen(t, alice)
 	d := offeringDevice(t, a)

@@ -19,8 +19,7 @@ import (
 //	told       data of the program
 //	probe      a number (8), then zeros up to any length
 //	echo       the number of the probe (8), then as many zeros
-//	offer      nothing if the sender takes pieces. If it also takes short pieces, lane 3 and delayed acks: 1 to ask
-//	           for an answer, or 2 to answer. Further bytes are ignored.
+//	offer      1 to ask for an answer, or 2 to answer. Further bytes are ignored.
 //	piece      number of the packet (4), lane (1; plus 128: asks for an ack; plus 64: short), number of the message (4),
 //	           earlier messages in the lane (1), index (2), data length of the other pieces (2), total length (4), data
 //	ack        number of the newest packet (4), bits for the 256 packets up to it (32): packet n has bit n%8 of byte n%256/8

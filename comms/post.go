@@ -18,8 +18,7 @@ const (
 	maxPostBytes = 2 * wire.MaxMessage
 	// maxSmallPost is the size up to which a post overtakes longer posts in a flow.
 	maxSmallPost = 16 << 10
-	// postMarker stands where a Raft message has its version. So a post can travel in the same fragments as a message,
-	// and a release without posts drops it.
+	// postMarker stands where a Raft message has its version. So a post can travel in the same fragments as a message.
 	postMarker = 0xff
 )
 

@@ -79,7 +79,7 @@ type handshake struct {
 
 // repeatableHello returns the newest hello while it may be sent again, or nil. A repeat costs neither side a
 // computation on the curve, and outdates no answer, so a device that is behind with its packets catches up.
-// Releases up to 0.5 do not repeat a lost answer, so new hellos follow, after growing pauses.
+// The other device repeats its answer only while it has that session, so new hellos follow, after growing pauses.
 func (p *peer) repeatableHello(reply bool, now time.Time) []byte {
 	if len(p.handshakes) == 0 {
 		return nil

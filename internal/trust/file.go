@@ -36,7 +36,7 @@ type storedState struct {
 	Joined     map[raft.NodeID]raft.Time `json:"joined"`
 	EpochLost  bool                      `json:"epoch_lost,omitempty"`
 
-	// Releases up to 0.5 ignore these fields, and do not write them.
+	// The files of releases up to 0.5 lack these fields.
 	Owned    bool        `json:"owned,omitempty"`
 	Member   raft.NodeID `json:"member,omitempty"`
 	Secret   string      `json:"invitation,omitempty"`

@@ -66,8 +66,8 @@ func (s *site) loseDatabase(i int, inFile seal.Key) {
 	s.restart(i, inFile)
 }
 
-// downgrade leaves in the file what release 0.5 writes.
-func (s *site) downgrade(i int) {
+// makeFileOld leaves in the file what release 0.5 has written.
+func (s *site) makeFileOld(i int) {
 	path := filepath.Join(s.keepers[i].cfg.DataDir, fileName)
 	var f storedState
 	s.must(smallfile.ReadJSON(path, maxFileBytes, &f))
@@ -120,7 +120,7 @@ func TestOnlyACommandReplacesTheInvitation(t *testing.T) {
 						s.must(err)
 					}
 				case 2:
-					s.downgrade(1 + i%2)
+					s.makeFileOld(1 + i%2)
 					s.restart(1+i%2, key)
 				case 5:
 					s.loseDatabase(0, key)
@@ -143,7 +143,7 @@ func TestMembersThatAllLostTheInvitationTakeNoOlderOne(t *testing.T) {
 	s.must(s.keepers[0].Rotate(seal.NewKey()))
 	s.tellAll()
 	for i := range s.keepers {
-		s.downgrade(i)
+		s.makeFileOld(i)
 		s.restart(i, old)
 	}
 	s.tellAll()
