@@ -12,7 +12,6 @@ import (
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
-	"github.com/edgeraft/edgeraft/internal/monitor/history"
 	"github.com/edgeraft/edgeraft/internal/monitor/web"
 )
 
@@ -114,9 +113,6 @@ func (a *agent) Token() (token string, needed bool) {
 
 // Changed implements web.Source.
 func (a *agent) Changed() <-chan struct{} { return a.events.Changed() }
-
-// Past implements web.Source. It counts in cluster time, as its readers of earlier releases do.
-func (a *agent) Past() history.Past { return a.history.Past(a.history.now()).By(a.ClusterTime()) }
 
 // Facts implements web.Source.
 func (a *agent) Facts(ctx context.Context) (web.Facts, error) {

@@ -157,12 +157,12 @@ func TestAdopt(t *testing.T) {
 	var other, late Chronicle
 	observe(&other, 60, 300)
 	observe(&late, 270, 300)
-	late.Adopt(other.Past(300*second), 300*second, 0)
+	late.Adopt(other.Past(300*second), 300*second)
 	observe(&late, 300, 320)
 	if got := late.Past(300 * second).text(); got != whole {
 		t.Errorf("after a reboot: %s", got)
 	}
-	late.Adopt(Past{Cluster: "another"}, 300*second, 0)
+	late.Adopt(Past{Cluster: "another"}, 300*second)
 	if got := late.Past(300 * second).text(); got != whole {
 		t.Errorf("with the history of another device: %s", got)
 	}

@@ -1,7 +1,6 @@
 package history
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -47,7 +46,7 @@ func (w *witness) alone(d, counted time.Duration) *witness {
 }
 
 func (w *witness) asks(other *witness) *witness {
-	w.Adopt(other.Past(Clock(other.uptime)), Clock(w.uptime), w.cluster)
+	w.Adopt(other.Past(Clock(other.uptime)), Clock(w.uptime))
 	w.Settle(true)
 	return w
 }
@@ -124,35 +123,6 @@ func TestASlowFailoverOfTheLeader(t *testing.T) {
 		if got, copied := w.tells(), rebooted.runs(5*time.Second).asks(w.runs(5*time.Second)).tells(); got != want || copied != want {
 			t.Errorf("after a silence of %v: %q, and on another device %q", silence, got, copied)
 		}
-	}
-}
-
-func TestHistoryOfAnEarlierRelease(t *testing.T) {
-	var old Past
-	const sent = `{"cluster":"c","since":60000,"locks":{"zigbee":[{"d":"attic","f":50000,"u":100000}]},"away":{},"events":[{"t":70000,"x":"shed joined."}]}`
-	if err := json.Unmarshal([]byte(sent), &old); err != nil {
-		t.Fatal(err)
-	}
-	w := &witness{Chronicle: Chronicle{Resumed: true}, date: time.Hour, cluster: 3600 * second}
-	w.sees(api.ServiceFailing, time.Minute)
-	w.Adopt(old, Clock(w.uptime), w.cluster)
-	w.Settle(true)
-	if got := w.runs(time.Minute).tells(); got != "01:00 wiki: failing for 1m0s. 00:01 Outages were not recorded for 59m0s." {
-		t.Error(got)
-	}
-	if got := w.Past(Clock(w.uptime)).By(w.cluster).text(); got != old.text() {
-		t.Errorf("in cluster time: %s", got)
-	}
-}
-
-// A restarted leader sets the cluster time back, so the history of an earlier release seems to have just begun.
-func TestUpgradeIsNoPowerCut(t *testing.T) {
-	w := &witness{Chronicle: Chronicle{Resumed: true}, cluster: second}
-	w.runs(time.Minute)
-	w.Adopt(Past{Cluster: "c", Since: second}, Clock(w.uptime), w.cluster)
-	w.Settle(true)
-	if got := w.tells(); got != "" {
-		t.Error(got)
 	}
 }
 

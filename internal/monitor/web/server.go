@@ -27,7 +27,6 @@ import (
 
 	"github.com/edgeraft/edgeraft/app"
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/internal/monitor/history"
 	"github.com/edgeraft/edgeraft/internal/sys/httpwrite"
 )
 
@@ -45,8 +44,6 @@ const (
 	viewTimeout = 4 * time.Second
 
 	viewPath = "/v1/view"
-	// PastPath returns the history of the cluster.
-	PastPath = "/v1/past"
 )
 
 // readPaths are the calls of the socket that the token allows. They change nothing.
@@ -70,7 +67,6 @@ type Source interface {
 	Facts(ctx context.Context) (Facts, error)
 	// Changed returns a channel that is closed at the next change.
 	Changed() <-chan struct{}
-	Past() history.Past
 	// Token returns the valid token, or "" while the device starts. needed is false while the device
 	// has no cluster key, because there is nothing to protect yet.
 	Token() (token string, needed bool)
@@ -175,7 +171,7 @@ func (s *Server) serveRequest(w http.ResponseWriter, r *http.Request) {
 	case path == "/":
 		h.Set("Content-Type", "text/html; charset=utf-8")
 		_, _ = w.Write([]byte(page))
-	case path != viewPath && path != PastPath && !readPaths[path]:
+	case path != viewPath && !readPaths[path]:
 		refuse(w, http.StatusNotFound, api.CodeNotFound, "There is nothing at "+path+".")
 	case app.CheckSite(r) != nil:
 		refuse(w, http.StatusForbidden, api.CodeForbidden, "Open this page by the IP address of the device. `edgeraft web` prints it.")
@@ -184,8 +180,6 @@ func (s *Server) serveRequest(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusUnauthorized, api.CodeForbidden, "The link lacks its token, or the key of the cluster has changed.")
 	case path == viewPath:
 		s.serveView(w, r)
-	case path == PastPath:
-		writeJSON(w, http.StatusOK, s.source.Past())
 	default:
 		s.calls.ServeHTTP(w, r)
 	}

@@ -120,7 +120,6 @@ func (f *testSource) Changed() <-chan struct{} {
 	return f.changed
 }
 
-func (f *testSource) Past() history.Past    { return f.cluster.Past }
 func (f *testSource) Token() (string, bool) { return f.token, !f.keyless }
 
 // socketCalls answers every call like GET /v1/kv of the socket.
