@@ -2,7 +2,7 @@
 # compare-loss.sh - measures three edgeraft agents beside three members of etcd on
 # networks that lose packets, and counts their packets on one that does not.
 # Needs root, Go, etcd, nftables, and about ten minutes. Arguments go to the
-# measurement: -lasts 30s is the time on each network, -release d15b1d6 adds that
+# measurement: -lasts 30s is the time on each network, -release be7bafa4 adds that
 # revision, -flush 20ms gives every device a slow disk, and -test.run Loss/bursts
 # or -test.run Packets chooses a part.
 set -eu

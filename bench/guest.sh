@@ -5,7 +5,7 @@
 #   bench/guest.sh bullseye          Debian 11 for armhf, with Linux 5.10
 #   bench/guest.sh bookworm-mixed    the ARMv6 package on Debian 12 for arm64
 #   bench/guest.sh first-copy [-copy-neon] [-copy-mib N]
-#                                    the processor time of a first copy as ARMv6 code, beside release 0.4; any load will do
+#                                    the processor time of a first copy as ARMv6 code, beside the last release; any load will do
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

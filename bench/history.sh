@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Measures the saved states of --data beside release 0.4 and restic: a day of 24 hourly states, with a nightly
+# Measures the saved states of --data beside restic: a day of 24 hourly states, with a nightly
 # purge. Needs root, sqlite3, restic and, for that load, postgresql.
 #
 #   bench/history.sh [LOADS [MEGABYTES [CONTESTANTS [FLAG...]]]]
-#   bench/history.sh                                  the same as: sqlite 100,1000 present,96b4109,restic
+#   bench/history.sh                                  the same as: sqlite 100,1000 present,restic
 #   bench/history.sh files,postgres 100               20,000 small files; pgbench
 #   bench/history.sh sqlite 5 present -history-hours 4
 #
@@ -18,7 +18,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 loads=${1:-sqlite}
-contestants=${3:-present,96b4109,restic}
+contestants=${3:-present,restic}
 log=$(mktemp)
 trap 'rm "$log"' EXIT
 

@@ -4,7 +4,7 @@
 #
 #   bench/queue.sh                             all tables
 #   bench/queue.sh -bench Batches              those of batches; each of the following is a part
-#   bench/queue.sh -bench Batches/speed        readings a second on slow cards, beside NATS and the release before batches
+#   bench/queue.sh -bench Batches/speed        readings a second on slow cards, beside NATS
 #   bench/queue.sh -bench Batches/neighbour    the time of another program's put beside a stream
 #   bench/queue.sh -bench Batches/stream       wear and memory over a million readings; -readings N changes that number
 #   bench/queue.sh -bench Batches/wear         the wear without batches, and that of the outbox

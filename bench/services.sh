@@ -10,7 +10,7 @@
 #   bench/services.sh histories N [FIRST] N random histories of the simulator of parts; fails at a difference
 #
 # MODE has further options for the services of "faults", such as --freeze. With OLDER=true, one device there
-# has release 0.3. With --fast, the devices of every second site stay away for as long as a boot takes.
+# has the last release. With --fast, the devices of every second site stay away for as long as a boot takes.
 set -euo pipefail
 cd "$(dirname "$0")/services"
 ../../scripts/test-deps.sh

@@ -21,7 +21,7 @@ var (
 	lasts   = flag.Duration("lasts", 5*time.Second, "for how long, each time")
 	kills   = flag.Int("kills", 20, "how often each leader is killed; 0: never")
 	etcds   = flag.String("etcd", "etcd", "the programs of etcd to compare with, separated by commas")
-	release = flag.String("release", "", "a revision of edgeraft to compare with too, such as "+lab.ThirdRelease)
+	release = flag.String("release", "", "a revision of edgeraft to compare with too, such as "+lab.LastRelease)
 	flush   = flag.Duration("flush", 0, "how long each flush takes, on an emulated disk; 0: the real disk")
 	counts  = flag.String("clients", "1,16,64", "the numbers of clients, separated by commas")
 	places  = flag.String("at", "all", "where the clients are: all, leader or followers, or several separated by commas")

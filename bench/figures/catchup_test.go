@@ -27,7 +27,7 @@ type missed struct {
 }
 
 // TestCatchUp measures the time and the bytes for a device that catches up over 2 Mbit/s with a queue of
-// 200 ms, beside release 0.3.
+// 200 ms.
 func TestCatchUp(t *testing.T) {
 	needFigures(t)
 	for _, m := range []missed{
@@ -36,8 +36,7 @@ func TestCatchUp(t *testing.T) {
 	} {
 		t.Run(m.String(), func(t *testing.T) {
 			t.Parallel() // the link is the limit, and each cluster has its own
-			now := catchUp(t, m, "")
-			fmt.Printf("catch-up at 2 Mbit/s, %-25s %s; %s: %s\n", m.String()+":", now, lab.ThirdRelease, catchUp(t, m, lab.ReleaseBinary(t, lab.ThirdRelease)))
+			fmt.Printf("catch-up at 2 Mbit/s, %-25s %s\n", m.String()+":", catchUp(t, m))
 		})
 	}
 }
@@ -49,17 +48,14 @@ func (m missed) String() string {
 	return fmt.Sprintf("%d kB in values of %d kB", m.values*m.size/1000, m.size/1000)
 }
 
-// catchUp returns the figures of a program. "" stands for the working tree.
-func catchUp(t *testing.T, m missed, program string) string {
+// catchUp returns the figures as a text.
+func catchUp(t *testing.T, m missed) string {
 	net := lab.New(t, 3)
 	logBytes := 64 << 20
 	if m.snapshot {
 		logBytes = shortLog
 	}
 	c := agents.New(t, net, 3, fmt.Sprint("EDGERAFT_LIMITS_LOG_BYTES=", logBytes))
-	if program != "" {
-		c.Use(program)
-	}
 	c.Found()
 	leader := c.Leader()
 	late := (slices.Index(c.Agents, leader) + 1) % 3

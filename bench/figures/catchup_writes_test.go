@@ -22,7 +22,6 @@ type comeback struct {
 	receives  int           // megabits of the returning device's link; 0: no limit
 	roundTrip time.Duration
 	loss      float64 // percent, on the link of the returning device
-	receiver  string  // the release of the returning device, if it differs
 }
 
 // run returns the time from the start of the device until it is current, or patience. It
@@ -38,11 +37,7 @@ func (c comeback) run(t testing.TB, release string, patience time.Duration) (too
 	if release != "" {
 		cluster.Use(release)
 	}
-	if c.receiver == "" {
-		cluster.Found()
-	} else {
-		foundAndUpgrade(cluster, c.receiver)
-	}
+	cluster.Found()
 	leader := cluster.Leader()
 	late := cluster.Agents[leader.Number%3]
 	late.Process.Kill()
@@ -64,9 +59,6 @@ func (c comeback) run(t testing.TB, release string, patience time.Duration) (too
 	}
 	before := statusOf(t, leader).Node.Term
 
-	if c.receiver != "" {
-		late.Command.Args[0] = c.receiver
-	}
 	late.Start()
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -96,18 +88,6 @@ func (c comeback) run(t testing.TB, release string, patience time.Duration) (too
 	return took, slowest, refused
 }
 
-// foundAndUpgrade makes a cluster whose data an earlier release can still open.
-func foundAndUpgrade(c *agents.Cluster, release string) {
-	upgraded := c.Agents[0].Command.Args[0]
-	c.Use(release)
-	c.Found()
-	c.Use(upgraded)
-	for _, a := range c.Agents {
-		a.Process.Kill()
-		a.Start()
-	}
-}
-
 // isCurrent reports whether a linearizable read is quick. A slow one also succeeds on a device that gets one
 // snapshot after the other.
 func isCurrent(ctx context.Context, a *agents.Agent) bool {
@@ -121,13 +101,9 @@ func isCurrent(ctx context.Context, a *agents.Agent) bool {
 func TestCatchUpUnderWritesWithASmallLog(t *testing.T) {
 	t.Parallel()
 	patience := 2 * time.Minute
-	for name, receiver := range map[string]string{"now": "", lab.FourthRelease: lab.ReleaseBinary(t, lab.FourthRelease)} {
-		t.Run(name, func(t *testing.T) {
-			c := comeback{values: 64, pace: time.Second / 3, megabits: 6, receiver: receiver}
-			if took, _, refused := c.run(t, "", patience); took == patience || refused > 0 {
-				t.Errorf("%d writes failed, and the catch-up took %v of %v", refused, took, patience)
-			}
-		})
+	c := comeback{values: 64, pace: time.Second / 3, megabits: 6}
+	if took, _, refused := c.run(t, "", patience); took == patience || refused > 0 {
+		t.Errorf("%d writes failed, and the catch-up took %v of %v", refused, took, patience)
 	}
 }
 
@@ -144,7 +120,7 @@ func BenchmarkCatchUp(b *testing.B) {
 		{name: "4MB,writes,6Mbit", values: 64, pace: time.Second / 3, megabits: 6},
 		{name: "4MB,writes,6Mbit,mqtt", values: 64, pace: time.Second / 3, megabits: 6, mqtt: true},
 	} {
-		for _, version := range [][2]string{{lab.FourthRelease, lab.ReleaseBinary(b, lab.FourthRelease)}, {"now", ""}} {
+		for _, version := range [][2]string{{lab.LastRelease, lab.ReleaseBinary(b, lab.LastRelease)}, {"now", ""}} {
 			b.Run(c.name+"/"+version[0], func(b *testing.B) {
 				took, slowest, refused := c.run(b, version[1], 30*time.Second)
 				b.ReportMetric(0, "ns/op")

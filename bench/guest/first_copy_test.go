@@ -28,9 +28,9 @@ func BenchmarkFirstCopy(b *testing.B) {
 	if out, err := build.CombinedOutput(); err != nil {
 		b.Fatalf("build the program: %v\n%s", err, out)
 	}
-	released := lab.ReleaseBinaryARMv6(b, lab.FourthRelease)
+	released := lab.ReleaseBinaryARMv6(b, lab.LastRelease)
 	run := guest.BootCounting(b, *copyNEON, "first_copy.sh", present, released)
-	for name, program := range map[string]string{"present": present, lab.FourthRelease: released} {
+	for name, program := range map[string]string{"present": present, lab.LastRelease: released} {
 		b.Run(name, func(b *testing.B) {
 			out, err := run(fmt.Sprintf("/share/first_copy.sh /share/%s %d", filepath.Base(program), *copyMiB))
 			if err != nil {

@@ -10,7 +10,6 @@ import (
 )
 
 const (
-	// The releases take turns, so that a busy moment of the machine does not favour one.
 	singleRounds   = 3
 	singleReadings = 50 // in each round
 	// A round of jobs is as long as the queue has room for.
@@ -38,25 +37,18 @@ func (r rate) String() string { return fmt.Sprintf("%.0f", r.perSecond()) }
 // speeds has the rates of one way to send and take readings.
 type speeds struct{ commands, puts, worker rate }
 
-func (s speeds) all() []rate { return []rate{s.commands, s.puts, s.worker} }
-
 func measureSpeed(b *testing.B) {
 	present := foundOnSlowCards(b, agents.New(b, nil, devices))
-	older := agents.New(b, nil, devices)
-	older.Use(lab.ReleaseBinary(b, lab.SixthRelease))
-	released := foundOnSlowCards(b, older)
 
-	var single, before, lines, python speeds
+	var single, lines, python speeds
 	for range singleRounds {
 		single.addSingleRound(present)
-		before.addSingleRound(released)
 	}
 	for range batchRounds {
 		lines.addBatchRound(present, present.proposeLines(), present.putLines(), present.batchWorker())
 		python.addBatchRound(present, present.python("propose", pythonBatch), present.python("put", pythonBatch), present.python("work", workerBatch))
 	}
 	present.checkLeader()
-	released.checkLeader()
 	rival := startNATSOnSlowCards(b)
 
 	printHead("readings a second, with a flush of "+flushTime.String(), "commands", "jobs put", "jobs done by one worker")
@@ -66,12 +58,6 @@ func measureSpeed(b *testing.B) {
 	printSpeeds(rival.name+", single calls", rival.singleSpeeds())
 	printSpeeds(fmt.Sprintf("%s, asynchronous publishing and fetches of %d", rival.name, workerBatch), rival.batchSpeeds())
 	printRow(rival.name+", a stream that keeps its messages, one acknowledgement for each fetch", "", "", rival.readerSpeed().String())
-
-	printHead("beside single calls of release 0.6", "commands", "jobs put", "jobs done by one worker")
-	printSpeeds("release 0.6, readings a second", before)
-	printRatios("single calls", "%.1f %%", 100, single, before)
-	printRatios("`--lines` and `--batch`", "%.0f times", 1, lines, before)
-	printRatios("batches from Python", "%.0f times", 1, python, before)
 }
 
 func (s *speeds) addSingleRound(at *sensor) {
@@ -99,12 +85,4 @@ func repeat(n int, do func()) {
 
 func printSpeeds(title string, s speeds) {
 	printRow(title, s.commands.String(), s.puts.String(), s.worker.String())
-}
-
-func printRatios(title, format string, scale float64, s, base speeds) {
-	cells := []string{title}
-	for i, r := range s.all() {
-		cells = append(cells, fmt.Sprintf(format, scale*r.perSecond()/base.all()[i].perSecond()))
-	}
-	printRow(cells...)
 }

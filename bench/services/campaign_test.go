@@ -21,7 +21,7 @@ var (
 	faultMode   = flag.String("mode", "", "further options of the services that they strike, such as --freeze")
 	faultData   = flag.Bool("with-data", false, "those services have --data")
 	faultKind   = flag.String("kind", "", "the only kind of fault for the rivals")
-	besideOlder = flag.Bool("beside-older", false, "the third device has the release "+lab.ThirdRelease)
+	besideOlder = flag.Bool("beside-older", false, "the third device has the release "+lab.LastRelease)
 )
 
 // fault strikes the holder of a service. It returns the repair, which is made when the service has left
@@ -77,7 +77,7 @@ func newCampaignSite(b *testing.B) *systemd.Site {
 	if !*besideOlder {
 		return systemd.NewSite(b, systemd.Newest)
 	}
-	s := systemd.NewCustomSite(b, systemd.Newest, lab.ThirdRelease, func(*systemd.Machine) {})
+	s := systemd.NewCustomSite(b, systemd.Newest, lab.LastRelease, func(*systemd.Machine) {})
 	for _, m := range s.Machines[:2] {
 		m.InstallPackage(systemd.BuildPackage(b, "0.0.2"))
 	}

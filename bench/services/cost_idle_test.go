@@ -28,7 +28,7 @@ const (
 // eachRelease runs a benchmark for the present code, with the release "", and for the last release.
 func eachRelease(b *testing.B, run func(b *testing.B, release string)) {
 	b.Run("present", func(b *testing.B) { run(b, "") })
-	b.Run(lab.FourthRelease, func(b *testing.B) { run(b, lab.FourthRelease) })
+	b.Run(lab.LastRelease, func(b *testing.B) { run(b, lab.LastRelease) })
 }
 
 // idleForm is a way to run a program.
@@ -68,7 +68,7 @@ func BenchmarkCostIdle(b *testing.B) {
 	for _, form := range idleForms {
 		b.Run(form.name, func(b *testing.B) {
 			b.ReportMetric(0, "ns/op")
-			sites := []*systemd.Site{systemd.NewCustomSite(b, systemd.Newest, "", bindDisk), systemd.NewCustomSite(b, systemd.Newest, lab.FourthRelease, bindDisk)}
+			sites := []*systemd.Site{systemd.NewCustomSite(b, systemd.Newest, "", bindDisk), systemd.NewCustomSite(b, systemd.Newest, lab.LastRelease, bindDisk)}
 			holders := []*systemd.Machine{sites[0].Machines[0], sites[1].Machines[0]}
 			onHolders := func(line string) { sites[0].On(holders, line) }
 			settle := func() {
@@ -150,7 +150,7 @@ func printUsage(title string, sites []*systemd.Site) {
 	time.Sleep(*costLasts)
 	for i, m := range watched {
 		role := []string{"holder", "standby"}[i/len(sites)]
-		release := []string{"present", lab.FourthRelease}[i%len(sites)]
+		release := []string{"present", lab.LastRelease}[i%len(sites)]
 		fmt.Printf("%-14s %-7s %s: %s\n", title, role, release, usageOf(m).since(before[i]))
 	}
 }
