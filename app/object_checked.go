@@ -12,14 +12,14 @@ import (
 )
 
 // A checkpoint deletes the commands that it covers, and with them the outcomes that Python programs have recorded. A
-// program that replays the commands may have reached other outcomes. So the programs that know the recorded outcomes
-// leave a hidden key for each checkpoint that agrees with them. A checkpoint without such a key has not been checked.
+// stored checkpoint may be from a module up to release 0.5, which ignored those outcomes. So later modules leave a
+// hidden key for each checkpoint that agrees with them. A checkpoint without such a key has not been checked.
 
 // maxChecked limits these keys for one object. The key of the present checkpoint does not count.
 const maxChecked = 32
 
-// checkedPrefix begins the keys of an object's checked checkpoints. It lies below writersPrefix, so that agents of
-// release 0.5 also delete these keys with the object.
+// checkedPrefix begins the keys of an object's checked checkpoints. It lies below writersPrefix, so that these keys
+// are deleted with the object.
 func checkedPrefix(name string) string { return writersPrefix(name) + "checked/" }
 
 // checkedKey returns the key for a checked checkpoint. The number is padded, so that the keys sort by it.

@@ -127,7 +127,6 @@ except edgeraft.Error as error:
 func TestAccessForUnchangedPrograms(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "python3", "python3")
-	const release = "96b4109"
 	a := harness.NewLoneAgent(t)
 	a.StartAlone()
 	a.Must("init")
@@ -143,7 +142,7 @@ func TestAccessForUnchangedPrograms(t *testing.T) {
 	}
 
 	pump := grant(a, "pump", "--read house/ --write house/pump --lock pump --lock job --propose --object counter --object notes")
-	for _, module := range []string{lab.ReleaseModule(t, release), lab.ReleaseModule(t, lab.FifthRelease), lab.ReleaseModule(t, lab.SixthRelease), "../../python"} {
+	for _, module := range []string{lab.ReleaseModule(t, lab.LastRelease), "../../python"} {
 		python := exec.CommandContext(t.Context(), "python3", "-B", "-c", programUnderGrant)
 		python.Env = append([]string{"PYTHONPATH=" + module}, pump.Env...)
 		if out, err := python.CombinedOutput(); err != nil || !strings.Contains(string(out), "--read alarm/code") {
@@ -169,7 +168,7 @@ func TestAccessForUnchangedPrograms(t *testing.T) {
 	pump.Fails(strings.Fields("once --until-healthy job -- true"), 1, "main socket")
 	pump.Fails(strings.Fields("service status"), 1, "main socket")
 	pump.Fails(strings.Fields("service status wiki"), 1, "main socket")
-	for _, binary := range []string{"", lab.ReleaseBinary(t, release), lab.ReleaseBinary(t, lab.FifthRelease), lab.ReleaseBinary(t, lab.SixthRelease)} {
+	for _, binary := range []string{"", lab.ReleaseBinary(t, lab.LastRelease)} {
 		pump.Release = binary
 		answersWith(pump, "lock pump -- printenv EDGERAFT_LOCK", "pump")
 		pump.Fails(strings.Fields("lock boiler -- true"), 1, "access add pump --lock boiler")
@@ -238,7 +237,7 @@ func TestAccessChangeRenewsMirrors(t *testing.T) {
 	a.Must("put", "garden/pond", "full")
 	gardener := grant(a, "gardener", "--read garden/bed")
 	mirrors := []*lab.Process{gardener.Run("watch", "--current", "garden/")}
-	for _, module := range []string{lab.ReleaseModule(t, "96b4109"), lab.ReleaseModule(t, lab.FifthRelease), lab.ReleaseModule(t, lab.SixthRelease), "../../python"} {
+	for _, module := range []string{lab.ReleaseModule(t, lab.LastRelease), "../../python"} {
 		env := append([]string{"PYTHONPATH=" + module}, gardener.Env...)
 		mirrors = append(mirrors, lab.Start(t, lab.Command{Name: module, Args: []string{"python3", "-Bc", mirrorUnderGrant}, Env: env}))
 	}

@@ -68,16 +68,15 @@ func TestRandomPythonPrograms(t *testing.T) {
 	t.Logf("runs: %s", out[strings.LastIndex(string(out), "{"):])
 }
 
-// TestPythonOutcomes runs the simulations of objects, and programs beside those with the modules of releases.
+// TestPythonOutcomes runs the simulations of objects, and programs beside the last release and on old logs.
 func TestPythonOutcomes(t *testing.T) {
 	t.Parallel()
 	needPython(t)
 	env := []string{
 		"PYTHONPATH=../../python:../../python/tests",
 		harness.EnvBinary + "=" + harness.Program[len(harness.Program)-1],
-		"EDGERAFT_TEST_OLDER=" + lab.ReleaseBinary(t, lab.FourthRelease),
-		"EDGERAFT_TEST_SIXTH=" + lab.ReleaseBinary(t, lab.SixthRelease),
-		"EDGERAFT_TEST_MODULES=" + lab.ReleaseModule(t, lab.FourthRelease) + " " + lab.ReleaseModule(t, lab.FifthRelease) + " " + lab.ReleaseModule(t, lab.SixthRelease),
+		"EDGERAFT_TEST_LAST_BINARY=" + lab.ReleaseBinary(t, lab.LastRelease),
+		"EDGERAFT_TEST_LAST_MODULE=" + lab.ReleaseModule(t, lab.LastRelease),
 	}
 	tests := lab.New(t, 1).Start(1, lab.Command{Name: "Python", Env: env,
 		Args: []string{"python3", "-B", "-m", "unittest", "test_ledger", "test_simulation", "test_earlier"}})
@@ -86,22 +85,12 @@ func TestPythonOutcomes(t *testing.T) {
 	}
 }
 
-// Both modules work on one object, with the agents of that release and after their upgrade.
-func TestPythonModuleOfARelease(t *testing.T) {
+// Both modules work on one object, with the agents of the last release and after their upgrade.
+func TestPythonModuleOfTheLastRelease(t *testing.T) {
 	t.Parallel()
 	needPython(t)
-	for revision, afterTuple := range map[string]string{lab.FourthRelease: "wrong_version", lab.FifthRelease: "ann has 1400", lab.SixthRelease: "ann has 1400"} {
-		t.Run(revision, func(t *testing.T) {
-			t.Parallel()
-			pythonModuleOfRelease(t, revision, afterTuple)
-		})
-	}
-}
-
-// afterTuple is what the old module says once the object has a type that JSON lacks.
-func pythonModuleOfRelease(t *testing.T, revision, afterTuple string) {
-	old, present := lab.ReleaseModule(t, revision), "../../python"
-	c := harness.ReleasedCluster(t, revision)
+	old, present := lab.ReleaseModule(t, lab.LastRelease), "../../python"
+	c := harness.ReleasedCluster(t, lab.LastRelease)
 	const deposits = "bank = er.replicate('bank', Bank())\nprint('ann has', [bank.deposit('ann', 1) for _ in range(200)][-1])"
 	balance := 0
 	takeTurns := func() {
@@ -115,11 +104,9 @@ func pythonModuleOfRelease(t *testing.T, revision, afterTuple string) {
 		a.Upgrade()
 	}
 	takeTurns()
-	if o, err := c.Agents[0].Client.Object(t.Context(), "bank"); err != nil || len(o.Differing)+len(o.Stopped) > 0 {
+	if o, err := c.Agents[0].Client.Object(t.Context(), "bank"); err != nil || len(o.Differing)+len(o.Stopped)+len(o.Unsure) > 0 {
 		t.Errorf("%+v, %v", o, err)
 	}
-	pythonSays(c.Agents[1], present, "print('got', er.replicate('bank', Bank()).deposit((1, 2), 3))", "got 3")
-	pythonSays(c.Agents[0], old, deposits, afterTuple)
 }
 
 func TestPythonObjectOnADeviceAlone(t *testing.T) {

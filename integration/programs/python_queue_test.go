@@ -17,7 +17,6 @@ func TestPythonQueues(t *testing.T) {
 	env := []string{
 		"PYTHONPATH=../../python:../../python/tests",
 		harness.EnvBinary + "=" + harness.Program[len(harness.Program)-1],
-		"EDGERAFT_TEST_OLDER=" + lab.ReleaseBinary(t, lab.FourthRelease),
 	}
 	for name, python := range pythons(t) {
 		t.Run(name, func(t *testing.T) {

@@ -1,8 +1,9 @@
 """Stores the checkpoints that are due, and marks each checkpoint that this program stores or takes as checked.
 
-An earlier module replays commands, and its checkpoint deletes their outcomes from the log. The mark says that a checkpoint agrees
-with the outcomes. If an object has marks, but none for the checkpoint that a program starts from, that is the finding
-object_unsure. So the mark is always written before the checkpoint.
+The mark says that a checkpoint agrees with the outcomes that it has deleted from the log. A stored checkpoint without one may be
+from a module up to release 0.5, which ignored outcomes. If an object has marks, but none for the checkpoint that a program starts
+from, that is the finding object_unsure, also for the module of release 0.7. So the mark is always written before the checkpoint. A
+full cluster refuses the mark, so it is written again when the checkpoint has made room.
 """
 from __future__ import annotations
 

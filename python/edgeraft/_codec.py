@@ -1,8 +1,7 @@
 """The stored forms of states and commands.
 
 A state that JSON keeps unchanged is a JSON object with the attributes, byte for byte as every release writes it. Any other state
-is an array of TYPED and the form of `_typed`. A call with such arguments has NEEDS_TYPES after the method's name. An older module
-refuses both forms with an error, so it never goes on with another state.
+is an array of TYPED and the form of `_typed`. A call with such arguments has NEEDS_TYPES after the method's name.
 """
 from __future__ import annotations
 

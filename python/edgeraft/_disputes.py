@@ -1,9 +1,9 @@
 """Judges a stored checkpoint against the ledger.
 
-Nearly every checkpoint is a copy of the ledger's bytes. But an earlier module stores what its own runs have made, and a program
-stores a checkpoint in place of an outcome that has no room. Starting programs begin with such a checkpoint, so the running
-programs must take it too, or replace it. A checkpoint that contradicts what a program has shown is a dispute, and becomes the
-finding object_unsure. No I/O happens here.
+Nearly every checkpoint is a copy of the ledger's bytes. But a program stores a checkpoint in place of an outcome that has no room,
+and another program's outcome may count first. Starting programs begin with such a checkpoint, so the running programs must take it
+too, or replace it. A checkpoint that contradicts what a program has shown is a dispute, and becomes the finding object_unsure. No
+I/O happens here.
 """
 from __future__ import annotations
 
@@ -11,7 +11,6 @@ from enum import Enum
 
 from ._ledger import Ledger, State
 from ._machine import Machine
-from ._seals import is_from_earlier_module
 from ._settled_results import rerun
 
 
@@ -31,10 +30,7 @@ def judge(ledger: Ledger, number: int, checksum: str, *, may_replace: bool) -> V
         return Verdict.AGREES
     if number > ledger.settled:
         return Verdict.COVER
-    steps = ledger.steps(ledger.checkpoint, ledger.settled)
-    # If only an earlier module has called, its checkpoint wins, because the caller's code decides.
-    is_theirs = any(map(is_from_earlier_module, steps)) and not any(step.settles for step in steps)
-    return Verdict.REPLACE if steps and may_replace and not is_theirs else Verdict.RELOAD
+    return Verdict.REPLACE if may_replace and ledger.steps(ledger.checkpoint, ledger.settled) else Verdict.RELOAD
 
 
 def contradicts(machine: Machine, ledger: Ledger, shown: tuple[int, State], stored: tuple[int, State]) -> bool:

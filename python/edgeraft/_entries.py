@@ -3,12 +3,12 @@
 Every program must read an entry alike, or the ledgers would differ. So the first bytes decide what an entry is, and nothing here
 depends on the program's classes or on the limits of its interpreter.
 
-- REQUEST asks the running programs to store a checkpoint.
+- REQUEST asks the running programs to store a checkpoint. Modules up to release 0.7 append it.
 - An entry that begins with OUTCOMES lists outcomes. Malformed outcomes are skipped.
 - An end marker begins in the same way. It names a program that has ended, and has returned no result of its open calls.
 - An entry that begins with PART is a piece of a long list of outcomes, after compression with zlib. Its head is `edgeraft-part
   LAST NAME PLACE/TOTAL` and a space.
-- An entry that begins with SEAL has a state checksum for modules that replay commands; see `_seals`.
+- An entry that begins with SEAL has a state checksum, and changes nothing. Modules up to release 0.7 append it; see `_seals`.
 - Any other entry is a step. A step that is no call changes nothing, except that its outcome may store new attributes.
 
 A call is `{"call":"deposit","args":["ann",5],"kwargs":{}}`. A program adds the fields `id` and `settles` to its own calls. A call
@@ -50,7 +50,7 @@ _decoder = json.JSONDecoder(parse_int=lambda digits: int(digits[:24]))
 class Settles(IntEnum):
     """Who is expected to settle a step. The values are stored in the field `settles`."""
 
-    ANYONE = 0  # The step has no sender that adds outcomes, as with curl or an earlier module.
+    ANYONE = 0  # The step has no sender that adds outcomes, as with curl.
     SENDER = 1  # The sender returns the result only after the outcome counts.
     SENDER_LATER = 2  # The sender may have returned the result before the outcome.
 

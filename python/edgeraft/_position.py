@@ -1,7 +1,6 @@
 """The place of a watch in the log.
 
-The position `7@CLUSTER` is after index 7, and `7:2@CLUSTER` is after the first two commands of the batch at index 7. Modules up
-to release 0.6 refuse the second form, because it does not begin with a plain number.
+The position `7@CLUSTER` is after index 7, and `7:2@CLUSTER` is after the first two commands of the batch at index 7.
 
 The events of one index are handed out only when all have come, so a broken connection never splits a transaction. If events are
 gone, a watch of keys catches up from the present keys. A watch of commands raises an error, because nothing can stand in for a

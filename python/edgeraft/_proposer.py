@@ -13,7 +13,6 @@ from collections import deque
 from itertools import groupby
 from typing import NamedTuple
 
-from . import _seals
 from ._diff import diff
 from ._entries import Outcome, Settles, Step
 from ._item import Error, StateError
@@ -21,14 +20,13 @@ from ._ledger import Ledger
 from ._machine import Lacking, Machine
 from ._notices import Notices
 from ._runner import Runner
-from ._seals import Claim
+from ._seals import Claims
 from ._text import Text
 
 # Steps get outcomes of their own up to this number of steps, and up to this product of that number and the state's size.
 SINGLE_STEPS = 64
 SINGLE_BYTES = 1 << 20
 MAX_ENDED = 64  # The end markers of this many programs are remembered.
-NO_CLAIM = Claim(0, "", [], is_witness=True)
 
 
 class Proposal(NamedTuple):
@@ -63,28 +61,15 @@ class Proposer:
         self._notices = notices
         self._program = program
         self._accepted = accepted
-        self._claim = NO_CLAIM  # This is the newest state checksum of an earlier module that is about open steps.
+        self.claims = Claims(machine, ledger, accepted)  # The view passes each entry to it.
         self.ended: deque[str] = deque(maxlen=MAX_ENDED)  # The view adds each program whose end marker it reads.
         # This error says why the steps that have run stay open. It is cleared when an outcome is made, or when any outcome
         # counts.
         self.unstorable: StateError | None = None
 
-    def note_claim(self, claim: Claim) -> None:
-        """Keeps the newest claim. For the same state, the claim of a step's sender wins over that of a mere witness."""
-        old = self._claim
-        yields_to_sender = claim.is_witness and not old.is_witness and not self._ledger.steps(old.number, claim.number)
-        if claim.number >= old.number and not yields_to_sender:
-            self._claim = claim
-
-    def propose(self, chosen: list[Step], *, has_asked: bool) -> Proposal | None:
-        """Runs the chosen open steps and the steps before them, and returns their outcomes. Raises Obstacle.
-
-        `has_asked` says that the running programs were asked for their state in vain.
-        """
+    def propose(self, chosen: list[Step]) -> Proposal | None:
+        """Runs the chosen open steps and the steps before them, and returns their outcomes. Raises Obstacle."""
         runner = self._runner
-        # The caller of such a step has seen a result that no outcome records. Its program may still run, and store that state.
-        if not has_asked and any(map(self._is_unsealed, chosen)):
-            raise Obstacle("state_differs", "a program with an earlier module may have its outcome")
         groups = self._groups(chosen)
         runner.baseline.undo_stray_change(thorough=True)  # A change by other code would otherwise be stored as a part of the outcome.
         # Steps that have run ahead need not run again if they lie within the first group. Otherwise the state at its end is gone.
@@ -116,7 +101,7 @@ class Proposer:
         def kind(step: Step) -> object:
             if step not in decided:
                 return "guess"
-            if step.number <= self._claim.number and step.program != self._program:
+            if self.claims.covers(step) and step.program != self._program:
                 return "sealed"  # None of these steps may count before the claim is checked.
             if step in self._runner.ahead:
                 return "run already"
@@ -136,7 +121,9 @@ class Proposer:
             before = before or settled.patched(diff(settled.data, self._runner.baseline.encode()))
             self._run(steps)
             outcome, before = self._runner.conclude(before, steps)
-            self._check_claim(steps, before)
+            if self.claims.contradicts(steps, before.data):
+                raise Obstacle("state_differs", f"after command {steps[-1].number}, {steps[-1].name}, a program with an earlier module had another state "
+                               "than this one: a command has been edited, depends on something outside of the state, or does not do the same each time")
             proposal.outcomes.append(outcome)
             proposal.ends.append((steps[-1].number, before))
 
@@ -153,23 +140,9 @@ class Proposer:
             error = runner.ahead[step].error
             # If an edited method refuses the arguments of an old call, storing the TypeError as the result would lose that call.
             # The error is a result only if a claim can show that the call was refused before, or a person has accepted it.
-            is_old = step.is_replay and step.program != self._program and step.number > max(self._claim.number, self._accepted)
+            is_old = step.is_replay and step.program != self._program and step.number > self._accepted and not self.claims.covers(step)
             if is_old and _refuses_arguments(error):
                 raise Obstacle("wrong_version", f"command {step.number}, {step.name}, does not fit its method any more: {error}")
-
-    def _check_claim(self, steps: list[Step], after: Text) -> None:
-        """Compares the state after some steps with what an earlier module has made of them. Raises Obstacle if they differ."""
-        claim = self._claim
-        last = steps[-1]
-        is_about_them = last.number <= claim.number and not self._ledger.steps(last.number, claim.number)
-        if not is_about_them or claim.number <= self._accepted or all(step.settles for step in steps):
-            return
-        agrees = _seals.agrees(self._machine, claim, after.data, self._ledger.state.text.data)
-        if agrees is None:  # The programs have different attributes, so the claim proves nothing.
-            self._claim = NO_CLAIM
-        if agrees is False:
-            raise Obstacle("state_differs", f"after command {last.number}, {last.name}, a program with an earlier module had another state than "
-                           "this one: a command has been edited, depends on something outside of the state, or does not do the same each time")
 
     def _stay_open(self, error: Obstacle | StateError, oldest: Step) -> None:
         """Raises an obstacle. For a state that cannot be stored, it lets the callers have their results without an outcome."""
@@ -183,17 +156,10 @@ class Proposer:
     def _report_reruns(self, steps: list[Step]) -> None:
         """Reports a finding if the caller of a step may have seen the result of another run."""
         late = next((step for step in steps if step.settles is Settles.SENDER_LATER and step.program not in (self._program, *self.ended)), None)
-        if seen := late or next((step for step in steps if self._is_unsealed(step)), None):
-            caller = "has not recorded its outcome in time" if late else "has an earlier module, and has left no checksum"
+        if seen := late or next((step for step in steps if self.claims.is_unchecked(step)), None):
+            caller = "has not recorded its outcome in time" if late else "had an earlier module, and has left no checksum"
             self._notices.report(f"the program that called command {seen.number}, {seen.name}, {caller}. So this one has run the commands from "
                                  "there on again. Their callers have seen another state if the commands do not do the same each time, or were edited")
-
-    def _is_unsealed(self, step: Step) -> bool:
-        """Returns whether an earlier module has returned the result of a step before this program's start, and left no checksum.
-
-        A call that arrives while this program runs is compared later, with its sender's checkpoint or seal.
-        """
-        return step.is_replay and _seals.is_from_earlier_module(step) and step.number > max(self._claim.number, self._accepted)
 
 
 def _refuses_arguments(error: BaseException | None) -> bool:

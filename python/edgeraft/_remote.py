@@ -88,14 +88,14 @@ class Remote:
         try:
             await self._agent.call("PUT", self.path + "/checked", query, UNCHECKED if loads > self._checked_loads else b"")
         except Error as error:
-            if self.is_transient(error):  # Any other error comes from an older or a full agent, and the checkpoint matters more.
+            if self.is_transient(error):  # Any other error comes from a full cluster or a restore, and the checkpoint matters more.
                 raise
         else:
             self._checked_loads = loads
 
-    async def hand_over(self, action: str, query: Query, body: bytes) -> None:
-        """Gives the agent something to store when this program has ended."""
-        await self._agent.attempt("PUT", self.path + action, query, clock() + REPORT_SECONDS, body)
+    async def hand_over(self, position: Query, data: bytes) -> None:
+        """Gives the agent a checkpoint to store when this program has ended."""
+        await self._agent.attempt("PUT", self.path + "/checkpoint", {**position, "later": "true"}, clock() + REPORT_SECONDS, data)
 
     def is_transient(self, error: Error) -> bool:
         return self._agent.is_transient(error)
@@ -103,7 +103,7 @@ class Remote:
     def explain(self, obstacle: Error, number: int) -> Error:
         """Returns the error for a step that no program settles, with the ways out."""
         version = f" Keep version {self._version} in it, because that is in force now." if self._version > 1 else ""
-        return Error(obstacle.code, f"{self.name}: {obstacle.message}, and no program has stored the state since. Nothing is lost. Start "
+        return Error(obstacle.code, f"{self.name}: {obstacle.message}, and no other program has recorded an outcome. Nothing is lost. Start "
                      f"the program once with the code that those commands had.{version} Or, to take what the present code makes of them, "
                      f"start it once with {REPLAY_VARIABLE}={self.name}:{number} in its environment")
 

@@ -40,7 +40,7 @@ class ObjectTest(AgentTest):
 
     def wait_for_others(self, seconds):
         """Sets the time after which a step that this program cannot settle is an error."""
-        patch = mock.patch("edgeraft._settler.ASK_SECONDS", seconds)
+        patch = mock.patch("edgeraft._settler.WAIT_SECONDS", seconds)
         patch.start()
         self.addCleanup(patch.stop)
 

@@ -1,4 +1,4 @@
-"""An agent that a test may stop. EDGERAFT_TEST_BINARY names the program, and EDGERAFT_TEST_OLDER an earlier release."""
+"""An agent that a test may stop. EDGERAFT_TEST_BINARY names the program."""
 import contextlib
 import logging
 import os

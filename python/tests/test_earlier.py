@@ -1,19 +1,20 @@
-"""The present module beside the modules of releases 0.4 to 0.6, and on the data that they have left.
+"""The present module beside the last release, and on the logs that earlier releases have left.
 
-EDGERAFT_TEST_MODULES names those modules, and EDGERAFT_TEST_SIXTH names the agent of release 0.6.
+EDGERAFT_TEST_LAST_MODULE and EDGERAFT_TEST_LAST_BINARY name the module and the agent of the last release.
 """
+import json
 import os
 import re
 import subprocess
 import sys
 import tempfile
+from itertools import product
 from pathlib import Path
 from unittest import mock
 
 import edgeraft
 from edgeraft._entries import REQUEST
 from edgeraft._http import run
-from edgeraft._position import Position
 from own_agent import PATIENCE, BlankAgentTest
 
 SOURCE = '''
@@ -41,9 +42,27 @@ print("ready", flush=True)
 for line in sys.stdin:
     print(eval(line), flush=True)
 '''
-FOURTH, FIFTH, SIXTH = os.environ["EDGERAFT_TEST_MODULES"].split()
+LAST = os.environ["EDGERAFT_TEST_LAST_MODULE"]
 PRESENT = str(Path(edgeraft.__file__).resolve().parent.parent)
 LARGE = 100_000
+
+# The modules of these releases have written these entries for `till.book(5)` and `till.book(6)`, with a fee of 0.
+FOURTH = [b'{"call":"book","args":[5],"id":"2cc3ca11d7d468ca"}', b'{"call":"book","args":[6],"id":"3d49fd243ccfc2c0"}']
+FIFTH = {  # The key is the size of the padding, because a large state has another kind of digest.
+    0: [
+        b'{"call":"book","args":[5],"id":"505e213ccae1062c","code":"2999b9e577"}',
+        b'{"edgeraft":"seal","after":[2,"ca79ae519fb1"],"attributes":["sums","padding","_cache"]}',
+        b'{"call":"book","args":[6],"id":"fdc097668b99315b","code":"2999b9e577","after":[3,"ca79ae519fb1"]}',
+        b'{"edgeraft":"seal","after":[4,"ca797488f509"],"attributes":["sums","padding","_cache"]}',
+    ],
+    LARGE: [
+        b'{"call":"book","args":[5],"id":"bfbe9f772757360f","code":"2999b9e577"}',
+        b'{"edgeraft":"seal","after":[2,"c387066a3767"],"attributes":["sums","padding","_cache"]}',
+        b'{"call":"book","args":[6],"id":"4a9f20e0ec0b7753","code":"2999b9e577","after":[3,"c387066a3767"]}',
+        b'{"edgeraft":"seal","after":[4,"c387947088b9"],"attributes":["sums","padding","_cache"]}',
+        b'{"edgeraft":"seal","after":[4,"c387947088b9"]}',
+    ],
+}
 
 
 class Program:
@@ -67,7 +86,7 @@ class Program:
             self.process.kill()
 
 
-class TestEarlierModules(BlankAgentTest):
+class TillTest(BlankAgentTest):
     def setUp(self):
         super().setUp()
         folder = tempfile.TemporaryDirectory()
@@ -79,148 +98,112 @@ class TestEarlierModules(BlankAgentTest):
         self.agent.start(binary)
         self.agent.init()
 
-    def ask(self, method, action="", body=b""):
-        return run(self.er._agent.fetch(method, "/v1/objects/till" + action, None, body))
+    def ask(self, method, action="", body=b"", **query):
+        return run(self.er._agent.fetch(method, "/v1/objects/till" + action, query, body))
 
     def unsure(self):
         return "".join(program["reason"] for program in self.ask("GET").get("unsure", []))
 
-    def work_side_by_side(self, modules, padding):
-        programs = [Program(self, module, padding) for module in modules]
+
+class TestLastRelease(TillTest):
+    def work_side_by_side(self, padding):
+        programs = [Program(self, module, padding) for module in (PRESENT, LAST)]
         for program in programs:
             print("[till.book(1) for _ in range(150)]", file=program.process.stdin, flush=True)
         for _ in range(20):
             self.ask("POST", "/append", b'{"call":"book","args":[1]}')
-        self.assertEqual([program.process.stdout.readline().strip() for program in programs], [str([1] * 150)] * len(programs))
-        programs.append(Program(self, PRESENT, padding))
+        self.assertEqual([program.process.stdout.readline().strip() for program in programs], [str([1] * 150)] * 2)
+        programs += [Program(self, module, padding) for module in (PRESENT, LAST)]
         # Each module has booked 150 times, and the test has added 20 calls as curl does.
-        self.assertEqual({program("len(till.sums)") for program in programs}, {150 * len(modules) + 20})
-        self.assertEqual((self.ask("GET").get("differing"), self.ask("GET").get("stopped")), (None, None))
-        self.assertNotIn("different outcomes", self.unsure())
+        self.assertEqual({program("len(till.sums)") for program in programs}, {320})
+        self.assertEqual((self.ask("GET").get("differing"), self.ask("GET").get("stopped"), self.unsure()), (None, None, ""))
         for program in programs:
             program.end()
         self.ask("DELETE")
 
-    def test_all_work_side_by_side(self):
+    def test_both_modules_work_side_by_side(self):
         self.boot()
         for padding in 0, LARGE, 3 * LARGE:
             with self.subTest(padding=padding):
-                self.work_side_by_side([PRESENT, SIXTH, FIFTH, FOURTH], padding)
+                self.work_side_by_side(padding)
 
-    def test_earlier_releases_refuse_batches(self):
-        self.boot("EDGERAFT_TEST_SIXTH")
-        for call in (lambda: self.er.propose_batch([1]), lambda: self.queue.put_batch([1]), lambda: self.queue.put_batch([1], outbox=True),
-                     lambda: self.queue.batches(2).get(PATIENCE)):
-            self.assertRaisesRegex(edgeraft.Error, "too old for batches.*upgrade_needed", call)
+    def test_both_modules_work_beside_the_agent_of_the_last_release(self):
+        self.boot("EDGERAFT_TEST_LAST_BINARY")
+        self.work_side_by_side(0)
 
-        position = Position(4)
-        position.take({"kind": "command", "index": 5, "more": True})
-        first, _ = position.take({"kind": "command", "index": 5})
-        resume = f"import edgeraft; next(edgeraft.connect({self.agent.path!r}).commands({first.position!r}))"
-        for module in FOURTH, FIFTH, SIXTH:
-            ended = subprocess.run([sys.executable, "-B", "-c", resume], env={"PYTHONPATH": module}, capture_output=True, text=True,
-                                   timeout=PATIENCE, check=False)
-            self.assertIn("ValueError: since is an index", ended.stderr)
-
-    def test_beside_an_agent_of_the_fourth_release(self):
-        self.boot("EDGERAFT_TEST_OLDER")
-        self.work_side_by_side([PRESENT, FOURTH], 0)
-        present = Program(self, PRESENT)
-        present("till.book(5)")
-        shown = self.ask("GET")
-        run(self.er._agent.call("PUT", "/v1/objects/till/checkpoint", {"lineage": shown["lineage"], "number": shown["number"]}, b'{"sums":[4]}'))
-        self.assertEqual((present("till.sums"), present("till.book(1)")), ([5], 1))
-
-    def test_a_seal_checks_the_commands_of_the_fifth_release(self):
+    def test_neither_module_changes_a_result_of_the_other(self):
         self.boot()
-        fifth = Program(self, FIFTH, LARGE)
-        fifth("till.book(5)")
-        fifth.kill()
-        for grown in "", "yes":
-            with self.subTest(grown=grown):
-                refusal = Program(self, PRESENT, LARGE, fee=1, GROWN=grown).start
-                self.assertRegex(refusal, r"^state_differs .*command 2, book,")
-        self.assertEqual((Program(self, PRESENT, LARGE, GROWN="yes")("till.sums"), self.unsure()), ([5], ""))
-
-    def test_a_person_accepts_another_outcome(self):
-        self.boot()
-        fifth = Program(self, FIFTH, LARGE)
-        fifth("till.book(5)")
-        fifth.kill()
-        way_out = re.search(r"(EDGERAFT_REPLAY)=(\S+)", Program(self, PRESENT, LARGE, fee=1).start).groups()
-        with mock.patch.dict(os.environ, [way_out]):
-            # The accepted replay books 5 less the new fee of 1.
-            self.assertEqual(Program(self, PRESENT, LARGE, fee=1)("till.sums"), [4])
-
-    def test_a_running_program_of_the_fifth_release_gives_its_state(self):
-        self.boot()
-        for padding in 0, LARGE:
-            with self.subTest(padding=padding):
-                fifth = Program(self, FIFTH, padding)
-                fifth("till.book(5)")
-                present = Program(self, PRESENT, padding, fee=1)
-                self.assertEqual((present("till.sums"), self.unsure()), ([5], ""))
-                fifth.kill()
-                present.kill()
-                self.ask("DELETE")
-
-    def test_commands_without_a_seal_are_a_finding(self):
-        self.boot()
-        fourth = Program(self, FOURTH)
-        fourth("till.book(5)")
-        fourth.end()
-        self.assertEqual(Program(self, PRESENT)("till.sums"), [5])
-        self.assertIn("command 2, book, has an earlier module", self.unsure())
-
-    def test_an_earlier_module_does_not_change_what_a_program_that_has_ended_has_returned(self):
-        self.boot()
-        for module, padding, end in (FOURTH, 0, Program.end), (FIFTH, 0, Program.end), (FIFTH, LARGE, Program.end), (FIFTH, 0, Program.kill):
-            with self.subTest(module=module, padding=padding, end=end.__name__):
-                present = Program(self, PRESENT, padding)
-                present("[till.book(5), till.book(6)]")
-                end(present)
-                earlier = Program(self, module, padding, fee=1)
-                if padding or end is Program.kill:
-                    self.assertRegex(earlier.start, "^state_differs")
-                else:
-                    self.assertEqual(earlier("till.sums"), [5, 6])
-                earlier.kill()
-                present = Program(self, PRESENT, padding, fee=2)
-                self.assertEqual(present("till.sums"), [5, 6])
-                present.kill()
-                self.ask("DELETE")
-
-    def test_a_checkpoint_over_the_call_of_a_killed_program_is_a_finding(self):
-        self.boot()
-        for module, padding in (FOURTH, 0), (FIFTH, 0), (FIFTH, LARGE), (FIFTH, 3 * LARGE), (SIXTH, 0), (SIXTH, LARGE), (PRESENT, 0), (PRESENT, LARGE):
-            with self.subTest(module=module, padding=padding):
-                present = Program(self, PRESENT, padding)
-                present("till.book(5)")
-                present.kill()
-                standby = Program(self, module, padding, fee=1)
+        for (first, second), padding, end in product([(PRESENT, LAST), (LAST, PRESENT)], [0, LARGE], [Program.end, Program.kill]):
+            with self.subTest(first=first, padding=padding, end=end.__name__):
+                caller = Program(self, first, padding)
+                caller("[till.book(5), till.book(6)]")
+                end(caller)
+                edited = Program(self, second, padding, fee=1)
+                self.assertEqual(edited("till.sums"), [5, 6])
+                # The first module must also accept a checkpoint that the second has stored while it was away.
                 number = self.ask("POST", "/append", REQUEST)["number"]
                 while self.ask("GET")["checkpoint"] < number:
-                    standby("till.book(1)" if module == FOURTH else "till.sums")  # The module of release 0.4 ignores the request.
-                standby.kill()
-                changed = Program(self, PRESENT, padding, fee=1)
-                # An earlier module replays the call with its fee of 1, which must be a finding. A newer module keeps the outcome.
-                self.assertEqual((changed("till.sums[0]"), bool(self.unsure())), (5, False) if module in (SIXTH, PRESENT) else (4, True))
-                if module == FIFTH:
-                    self.assertIn("no newer program has compared", self.unsure())
-                changed.kill()
+                    edited("till.sums")
+                edited.kill()
+                returned = Program(self, first, padding, fee=2)
+                self.assertEqual((returned("till.sums"), self.unsure()), ([5, 6], ""))
+                returned.kill()
                 self.ask("DELETE")
 
-    def test_a_checkpoint_that_a_running_program_has_compared_is_no_finding(self):
+
+class TestOldLogs(TillTest):
+    def setUp(self):
+        super().setUp()
         self.boot()
+
+    def store(self, number, sums, padding=0):
+        """Stores a checkpoint without a mark, as the modules up to release 0.5 did."""
+        state = json.dumps({"sums": sums, "padding": "x" * padding, "_cache": {}}, separators=(",", ":")).encode()
+        run(self.er._agent.call("PUT", "/v1/objects/till/checkpoint", {"lineage": self.ask("GET")["lineage"], "number": number}, state))
+
+    def write(self, entries, padding=0):
+        self.ask("PUT", version=1, encoding="python")
+        self.store(1, [], padding)
+        for entry in entries:
+            self.ask("POST", "/append", entry)
+
+    def test_a_claim_checks_the_calls_of_the_fifth_release(self):
+        for padding, grown in product(FIFTH, ["", "yes"]):
+            with self.subTest(padding=padding, grown=grown):
+                self.write(FIFTH[padding], padding)
+                self.assertRegex(Program(self, PRESENT, padding, fee=1, GROWN=grown).start, r"^state_differs .*command 4, book,")
+                unedited = Program(self, PRESENT, padding, GROWN=grown)
+                self.assertEqual((unedited("till.sums"), self.unsure()), ([5, 6], ""))
+                unedited.kill()
+                edited = Program(self, PRESENT, padding, fee=1, GROWN=grown)
+                self.assertEqual((edited("till.sums"), self.unsure()), ([5, 6], ""))
+                edited.kill()
+                self.ask("DELETE")
+
+    def test_a_person_accepts_another_outcome(self):
+        self.write(FIFTH[0])
+        way_out = re.search(r"(EDGERAFT_REPLAY)=(\S+)", Program(self, PRESENT, fee=1).start).groups()
+        with mock.patch.dict(os.environ, [way_out]):
+            # The accepted replay books 5 and 6, each less the new fee of 1.
+            self.assertEqual(Program(self, PRESENT, fee=1)("till.sums"), [4, 5])
+
+    def test_calls_without_a_claim_are_a_finding(self):
+        self.write(FOURTH)
+        self.assertEqual(Program(self, PRESENT)("till.sums"), [5, 6])
+        self.assertIn("command 2, book, had an earlier module", self.unsure())
+
+    def test_a_checkpoint_of_an_object_without_outcomes_is_no_finding(self):
+        self.write(FOURTH)
+        self.store(3, [5, 6])
+        for module, sums in (PRESENT, [5, 6, 7]), (LAST, [5, 6, 7, 7]):
+            program = Program(self, module, fee=1)
+            self.assertEqual((program("till.book(8)"), program("till.sums"), self.unsure()), (7, sums, ""))
+            program.end()
+
+    def test_an_unmarked_checkpoint_over_outcomes_is_a_finding(self):
         present = Program(self, PRESENT)
         present("till.book(5)")
-        fifth = Program(self, FIFTH)
-        fifth("till.book(6)")
-        fifth.end()
-        while self.ask("GET")["checkpoint"] < 4:
-            pass
-        self.assertEqual(present("till.sums"), [5, 6])
-        while not present("till._edgeraft.replica._follower.checkpoints.are_sent()"):
-            pass
         present.kill()
-        self.assertEqual((Program(self, PRESENT)("till.sums"), self.unsure()), ([5, 6], ""))
+        self.store(self.ask("GET")["number"], [4])
+        self.assertEqual(Program(self, PRESENT)("till.sums"), [4])
+        self.assertIn("no newer program has compared", self.unsure())

@@ -101,17 +101,3 @@ class TestEarlyPrograms(BlankAgentTest):
         check = self.begin("not_founded")
         self.agent.init()
         check()
-
-    def test_before_the_upgrade(self):
-        self.agent.start("EDGERAFT_TEST_OLDER")
-        self.agent.init()
-        check = self.begin("upgrade_needed")
-        with self.er.commands() as commands:
-            self.er["key"] = 1
-            self.er.propose("old")
-            self.assertEqual(commands.get(PATIENCE).value, "old")
-            self.agent.kill()
-            self.agent.start()
-            self.er.propose("new")
-            self.assertEqual(commands.get(PATIENCE).value, "new")
-        check()

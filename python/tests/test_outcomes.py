@@ -403,7 +403,7 @@ asyncio.run(main())""")
 
 
 class TestForeignCheckpoints(OutcomeTest):
-    """The tests store checkpoints as a program with an earlier module does."""
+    """The tests store checkpoints as a program does whose outcome has no room."""
 
     def store(self, number, *notes):
         query = {"lineage": self.ask("GET")["lineage"], "number": number}
@@ -424,20 +424,12 @@ class TestForeignCheckpoints(OutcomeTest):
                 self.assertIn("different outcomes", self.unsure())
                 self.delete()
 
-    def test_the_code_of_an_earlier_caller_decides_and_the_dispute_is_a_finding(self):
-        notes = self.replicate(Notes())
-        number = self.by_curl("draw", 4, id="earlier")
-        self.assertEqual(notes.count(), 1)
-        self.store(number, "theirs")
-        self.assertEqual((notes.notes, notes.add("a"), self.replicate(Notes()).notes), (["theirs"], 2, ["theirs", "a"]))
-        self.assertIn("different outcomes", self.unsure())
-
     def test_other_bytes_for_the_same_state_are_no_dispute(self):
         heard = queue.Queue()
         with mock.patch("edgeraft._turns._leading", lambda steps, turn: [step for step in steps[:1] if not step.name]):
             notes = self.replicate(Notes(), on_command=heard.put)
             notes.add("a")
-            self.store(self.by_curl("add", "b", id="earlier"), "a", "b")
+            self.store(self.by_curl("add", "b"), "a", "b")
             self.assertEqual([heard.get(timeout=120).result for _ in "ab"], [1, 2])
         checkpoints = notes._edgeraft.replica._follower.checkpoints
         self.await_that(notes, lambda view: checkpoints.are_sent())  # The next program must find the record of the comparison.

@@ -132,7 +132,7 @@ class Program:
             self.offer(chosen)
 
     def offer(self, chosen):
-        proposal = self.view.propose(chosen, self.world.now, has_asked=True)
+        proposal = self.view.propose(chosen, self.world.now)
         self.world.findings += filter(None, [self.view.notices.take_finding()])
         self.entries += encode_outcomes(proposal.outcomes, proposal.last, os.urandom(8).hex(), self.world.rng.choice([300, 60_000]))
 
@@ -174,7 +174,7 @@ class World:
     def __init__(self, seed, *, has_strangers=False, has_strays=False):
         self.rng = rng = random.Random(seed)
         self.has_strays = has_strays
-        self.has_strangers = has_strangers  # Strangers store what their own runs have made, as earlier modules do.
+        self.has_strangers = has_strangers  # Strangers store what their own runs have made, whatever the outcomes say.
         self.is_random = rng.random() < 0.6
         Journal.draw = lambda: rng.randrange(1000) if self.is_random else 0
         self.now = 100.0
@@ -336,7 +336,7 @@ class TestSimulation(unittest.TestCase):
                 world.judge(may_differ=not world.is_untroubled)
                 self.assertNotIn("do not explain the state", " ".join(world.findings))
 
-    def test_the_checkpoint_of_an_earlier_module_changes_a_result_only_with_a_finding(self):
+    def test_a_foreign_checkpoint_changes_a_result_only_with_a_finding(self):
         self.assertGreater(self.changes(has_strangers=True, may_differ=True), 0)
 
     @mock.patch.object(_ledger_view, "LATE_BYTES", 0)
