@@ -26,7 +26,6 @@ type FolderError struct{ error }
 type Lock struct {
 	Spec     service.Spec // has at least one folder in Data
 	StateDir string       // for the journal and the restore points; "" for a folder beside the first one
-	Device   string       // a label for people
 }
 
 // Start makes this device a standby for the folders, and adds them to the options of the runner.
@@ -38,7 +37,7 @@ func (l Lock) Start(ctx context.Context, o *runner.Options) (stop func(), err er
 	o.Reporter = runner.NewReporter(o.Agent, o.Name, o.Restart)
 	o.Running = new(runner.Command)
 	data := New(Config{
-		Agent: o.Agent, Name: o.Name, Device: l.Device, Spec: l.Spec, Newest: func() service.Spec { return l.Spec },
+		Agent: o.Agent, Name: o.Name, Spec: l.Spec, Newest: func() service.Spec { return l.Spec },
 		Store: state, Program: child{o.Running}, Reporter: o.Reporter, Log: o.Log,
 	})
 	stop = func() {

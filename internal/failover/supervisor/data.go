@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -33,10 +32,9 @@ func (s *supervisor) startData() (stop func()) {
 		}
 		return accepted
 	}
-	host, _ := os.Hostname() // it is only a label
 	layout := failover.DataLayout(accepted)
 	data := replication.New(replication.Config{
-		Agent: s.agent, Name: s.name, Device: host, Spec: accepted, Newest: newest,
+		Agent: s.agent, Name: s.name, Spec: accepted, Newest: newest,
 		Store:   store.Config{Layout: layout, Dir: failover.DataStateDir(s.name)},
 		Program: s, Reporter: s.reporter, Log: logf, Outdated: s.checkFolders,
 		Supervised: true, MayMove: s.mayLeaveFullDisk,

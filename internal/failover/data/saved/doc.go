@@ -6,9 +6,9 @@
 //	retention   decides which states end
 //
 // States packs the folders ahead of their next state (packer.go), saves (save.go, import.go, outside.go) and reads
-// (reader.go). Maintain does all periodic work (upkeep.go): it checks the packs, and frees room (room.go). A
-// removal frees no room while its point lasts (removals.go), and a restore takes those files back (recovery.go). A
-// state is read on request (check.go), and gets what it lacks from other devices (wants.go).
+// (reader.go). Maintain does all periodic work (upkeep.go): it checks the packs, and frees room (room.go). A removal
+// frees no room while its point lasts (removals.go), and a restore takes those files back (recovery.go). A state is
+// read on request (check.go), and gets what it lacks from other devices (wants.go).
 //
 // # Terms
 //

@@ -1,6 +1,6 @@
 package store
 
-// This file belongs into package store of release 0.5, 0.6 or 0.7. It has that release open two scenes of format 2, and
+// This file belongs into package store of release 0.7. It has that release open two scenes of format 2, and
 // stops its conversion at three stages. In a checkout of the release, with this file in place, type:
 //
 //	go test -run TestWriteConversions . -args -conversions /tmp/scenes && tar -czf histories.tar.gz -C /tmp/scenes .
