@@ -131,8 +131,8 @@ func (s *Server) pinLock(ctx context.Context, req *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.needServiceLevel(ctx, req.name); err != nil {
-		return nil, err
+	if err := s.Node.Barrier(ctx); err != nil {
+		return nil, readFailure(err)
 	}
 	l, err := s.Locks.Pin(ctx, held)
 	return s.showLock(l), err
@@ -143,23 +143,11 @@ func (s *Server) unpinLock(ctx context.Context, req *request) (any, error) {
 	if req.invalid != nil {
 		return nil, req.invalid
 	}
-	if err := s.needServiceLevel(ctx, req.name); err != nil {
-		return nil, err
+	if err := s.Node.Barrier(ctx); err != nil {
+		return nil, readFailure(err)
 	}
 	err := s.Locks.Unpin(ctx, req.name, raft.Index(pin), req.query["force"] == "true")
 	return s.showLock(s.Locks.State().Lock(req.name)), err
-}
-
-// needServiceLevel refuses a pin in a cluster that has never had a service, because its members may not know the
-// commands for pins.
-func (s *Server) needServiceLevel(ctx context.Context, name string) error {
-	if err := s.Node.Barrier(ctx); err != nil {
-		return readFailure(err)
-	}
-	if s.Locks.State().Level() < lock.LevelServices {
-		return fmt.Errorf("%s is no service of this cluster: %w", name, lock.ErrLost)
-	}
-	return nil
 }
 
 // reportProgram stores the report of a wrapper, and holds the call until the lock changes. So the wrapper hears of a

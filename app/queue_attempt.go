@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/app/queue"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -129,12 +128,10 @@ func endAttempt(kind queue.Kind) handlerOf[*queueAPI] {
 			c.Last = last
 		}
 		c.Reason = strings.ToValidUTF8(string(req.body[:min(len(req.body), queue.MaxReasonBytes)]), "")
-		unstarted := req.query["started"] != "" && !req.flag("started")
+		c.Unstarted = req.query["started"] != "" && !req.flag("started")
 		if req.invalid != nil {
 			return nil, req.invalid
 		}
-		// Members below this level do not know the field Unstarted.
-		c.Unstarted = unstarted && q.Locks.State().Level() >= lock.LevelWorkers
 		_, err := q.change(ctx, req, c)
 		return done{}, err
 	}

@@ -156,23 +156,6 @@ func TestBatchesInTheOutbox(t *testing.T) {
 	}
 }
 
-func TestOutboxForwardsABatchSinglyBelowItsLevel(t *testing.T) {
-	for _, level := range []int{lock.LevelQueues, lock.LevelWorkers} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			s := newSensor(t, level)
-			s.hear(true)
-			s.putBatch(inOutbox, "a", "", "c")
-			s.put(inOutbox, "d")
-			s.boot(s.card())
-			s.putBatch(inOutbox, "a", "", "c")
-			s.delivers("a", "", "c", "d")
-			if got := s.locks.State().Level(); got != level {
-				t.Errorf("the level has risen from %d to %d", level, got)
-			}
-		})
-	}
-}
-
 func TestBatchForAnOlderClusterHoldsUpNoEarlierJob(t *testing.T) {
 	before := newSensor(t, lock.LevelBatches)
 	before.put(inOutbox, "a")
@@ -182,6 +165,9 @@ func TestBatchForAnOlderClusterHoldsUpNoEarlierJob(t *testing.T) {
 	s.drain()
 	if left := s.socket.server.DescribeOutbox().Queues[0]; left.Jobs != 2 || left.Obstacle.Code != api.CodeUpgradeNeeded {
 		t.Errorf("the outbox has %+v", left)
+	}
+	if reason, _ := s.socket.server.Refusal(); reason != "" {
+		t.Errorf("the status says that a program was refused: %s", reason)
 	}
 	s.must(s.UseLevel(t.Context(), lock.LevelBatches))
 	s.delivers("a", "b", "c")

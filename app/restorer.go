@@ -13,6 +13,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/backup"
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -60,6 +61,12 @@ func (r *restorer) run(body io.Reader) (restored api.Restored, err error) {
 	}
 	r.plan = envelope.RestorePlan{Size: int(h.Size), Taken: raft.Time(h.TimeMS), Foreign: h.ClusterID != cluster}
 	rand.Read(r.plan.ID[:]) // rand.Read never returns an error; it ends the program instead
+	// Older rules cannot read every backup, and may drop its idempotency keys.
+	if node, ok := r.server.Node.(leveledNode); ok {
+		if err := node.UseLevel(ctx, lock.KnownLevel()); err != nil {
+			return restored, readFailure(err)
+		}
+	}
 	if node, ok := r.server.Node.(programNode); ok {
 		if err := node.PrepareProgram(ctx); err != nil {
 			return restored, err
@@ -74,10 +81,6 @@ func (r *restorer) run(body io.Reader) (restored api.Restored, err error) {
 	}
 	sum, err := r.stage()
 	if err != nil {
-		r.abort()
-		return restored, err
-	}
-	if err := r.useLevel(); err != nil {
 		r.abort()
 		return restored, err
 	}
@@ -113,21 +116,6 @@ func (r *restorer) stage() (sum [sha256.Size]byte, err error) {
 		return sum, err
 	}
 	return [sha256.Size]byte(hash.Sum(nil)), nil
-}
-
-// useLevel makes sure that all members can read the staged state.
-func (r *restorer) useLevel() error {
-	node, ok := r.server.Node.(leveledNode)
-	if !ok {
-		return nil
-	}
-	ctx, cancel := r.req.context()
-	defer cancel()
-	err := node.UseLevelOfRestore(ctx)
-	if noRoom, ok := errors.AsType[envelope.NoRoomError](err); ok {
-		return refusal(envelope.Result{Status: envelope.RestoreNoRoom, RetryAfter: noRoom.RetryAfter})
-	}
-	return err
 }
 
 // commit applies one command of the restore within the request's timeout.

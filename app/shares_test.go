@@ -40,15 +40,13 @@ func newStackedNode(t *testing.T) *stackedNode {
 	config.Node = n
 	config.Locks = n.locks
 	config.Queues = queues
-	config.Objects = &Objects{State: objects, Self: n.locks.Self(), Prepare: func(context.Context) error { return nil }}
+	config.Objects = &Objects{State: objects, Self: n.locks.Self()}
 	n.socket = &socket{t: t, node: n.instantNode, server: New(config)}
 	n.must(n.UseLevel(t.Context(), lock.LevelQueues))
 	return n
 }
 
-func (n *stackedNode) KeyTable() *envelope.App                 { return n.app }
-func (n *stackedNode) UseLevelOfRestore(context.Context) error { return nil }
-
+func (n *stackedNode) KeyTable() *envelope.App { return n.app }
 func (n *stackedNode) UseLevel(ctx context.Context, level int) error {
 	if level <= n.locks.State().Level() {
 		return nil

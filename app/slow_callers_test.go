@@ -34,14 +34,13 @@ type fullNode struct {
 	Catalog
 }
 
-func (fullNode) UseLevel(context.Context, int) error     { return nil }
-func (fullNode) UseLevelOfRestore(context.Context) error { return nil }
-func (fullNode) Access() api.Access                      { return api.Access{} }
-func (fullNode) ReloadAccess()                           {}
-func (fullNode) Order(string) api.ServiceOrder           { return api.ServiceOrder{Tag: "new"} }
-func (fullNode) Supervised(string) bool                  { return false }
-func (fullNode) Delete(context.Context, string) error    { return nil }
-func (fullNode) Answer(string, uint64, []byte, bool)     {}
+func (fullNode) UseLevel(context.Context, int) error  { return nil }
+func (fullNode) Access() api.Access                   { return api.Access{} }
+func (fullNode) ReloadAccess()                        {}
+func (fullNode) Order(string) api.ServiceOrder        { return api.ServiceOrder{Tag: "new"} }
+func (fullNode) Supervised(string) bool               { return false }
+func (fullNode) Delete(context.Context, string) error { return nil }
+func (fullNode) Answer(string, uint64, []byte, bool)  {}
 func (fullNode) Arrivals(_ context.Context, _ string, tell func([]string) error) error {
 	return tell(nil)
 }
@@ -72,7 +71,7 @@ func serveFull(t *testing.T) (s *socket, token string) {
 		c.Locks = lock.NewAgent(&locks.State, n, c.Locks.Self(), 1, time.Second)
 		c.Queues = queues
 		c.Outbox = &OutboxFile{Path: t.TempDir() + "/outbox.db"}
-		c.Objects = &Objects{State: objects, Self: c.Locks.Self(), Prepare: func(context.Context) error { return nil }}
+		c.Objects = &Objects{State: objects, Self: c.Locks.Self()}
 		c.Services = &Services{Catalog: node, Relay: node}
 	})
 	if err := s.server.Locks.Raise(t.Context(), lock.KnownLevel()); err != nil {

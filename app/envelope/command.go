@@ -20,9 +20,6 @@ const (
 	kindVariant = 6
 )
 
-// levelVariants is the level from which kindVariant is applied. It equals lock.LevelWorkers.
-const levelVariants = 7
-
 const (
 	// MaxKeyBytes is the length of the longest idempotency key.
 	MaxKeyBytes = 64

@@ -31,7 +31,7 @@
 // before the restore must not be repeated after it. A backup of another cluster also adds its
 // idempotency keys to the table, and the index of the restore becomes the floor. From LevelPromises
 // on, keys that may be forgotten make way for promised ones, and the commit is refused if those do
-// not fit. Below it, the backup's oldest keys are left out; App.StagedLevel tells when that matters.
+// not fit. Below it, the backup's oldest keys are left out.
 //
 // # Format
 //

@@ -26,16 +26,6 @@ type Adopter interface {
 	Adopt(data []byte, taken raft.Time, e raft.Entry) error
 }
 
-// Leveled is an Inner that knows the level of the replicated format, which all members have. The
-// level must be a part of its replicated state.
-type Leveled interface {
-	Level() int
-}
-
-// LevelOutOfOrder is the level from which keys with since are forgotten before an older key that
-// must be kept. It equals lock.LevelObjects. Members of a lower level would decide differently.
-const LevelOutOfOrder = 3
-
 // App implements the App interface of raft/server. Its methods are for one goroutine, except Keys,
 // RefusesUntil, Room and Knows.
 type App struct {
@@ -66,14 +56,6 @@ func (a *App) Keys() int { return int(a.keys.Load()) }
 // It returns 0 if room has come back before, or if no key was refused since the last Restore. It may
 // be called from any goroutine.
 func (a *App) RefusesUntil() raft.Time { return raft.Time(a.refusesUntil.Load()) }
-
-// reached reports whether the cluster has reached a level.
-func (a *App) reached(level int) bool {
-	inner, ok := a.inner.(Leveled)
-	return ok && inner.Level() >= level
-}
-
-func (a *App) outOfOrder() bool { return a.reached(LevelOutOfOrder) }
 
 // Apply applies the next committed entry. For a command it returns an encoded Result. The leader
 // itself proposes a command without data when a deadline passes (raft/server).

@@ -4,10 +4,6 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// LevelPromises is the level from which a restore keeps every key that either cluster has promised, or is refused.
-// It equals lock.LevelPromises.
-const LevelPromises = 6
-
 // smallUsersPart makes a restore keep a twelfth of the table free of promised keys. That room covers sparePart and the
 // reserve of the agents.
 const smallUsersPart = 12
@@ -156,20 +152,4 @@ func (s *space) add(r record) {
 func (s *space) remove(r record) {
 	s.keys--
 	s.bytes -= r.cost()
-}
-
-// needsMerge reports whether table.adopt could do harm with this table of a backup. adopt may drop any key, even a
-// promised one. It also promises the expired keys for another hour, and if they exceed the spare part, they take the
-// room of programs.
-func (t *table) needsMerge(taken raft.Time) bool {
-	expired := 0
-	for r := range t.records() {
-		if t.promisedFor(&r, taken) > 0 {
-			return true
-		}
-		if !r.guarded {
-			expired++
-		}
-	}
-	return expired > t.limits.Keys/sparePart
 }

@@ -167,32 +167,6 @@ func TestRecoveredClusterKeepsItsFirstAnswers(t *testing.T) {
 	}
 }
 
-func TestOnlyKeysAtRiskAskForTheLevel(t *testing.T) {
-	for name, c := range map[string]struct {
-		keys  int
-		since raft.Index
-		age   raft.Time
-		want  int
-	}{
-		"with since": {keys: 64, since: 1, want: 0},
-		"promised":   {keys: 1, age: KeepAtLeast, want: LevelPromises},
-		// The spare part of a table of 64 keys is 64/sparePart = 2 keys.
-		"few expired":  {keys: 2, age: KeepAtLeast + 1, want: 0},
-		"many expired": {keys: 3, age: KeepAtLeast + 1, want: LevelPromises},
-	} {
-		here := newPromiser(t, Limits{Keys: 64})
-		there := newPromiser(t, Limits{Keys: 64})
-		for i := range c.keys {
-			there.use(fmt.Sprint(i), c.since)
-		}
-		there.last.Time += c.age
-		here.stage(there)
-		if got := here.app.StagedLevel(); got != c.want {
-			t.Errorf("%s: level %d, want %d", name, got, c.want)
-		}
-	}
-}
-
 func TestRestoreLeavesTheReserveOfKeys(t *testing.T) {
 	here := newPromiser(t, Limits{})
 	there := newPromiser(t, Limits{})
@@ -204,18 +178,12 @@ func TestRestoreLeavesTheReserveOfKeys(t *testing.T) {
 		}
 	}
 	commit := here.stage(there)
-	if err := here.app.CheckStagedRoom(here.last.Time); err != nil {
-		t.Error(err)
-	}
 	r := here.apply(commit)
 	if room, _ := here.app.Room(here.last.Time); r.Status != Applied || room < fair.Keys.Reserve {
 		t.Errorf("%+v, and room for %d", r, room)
 	}
 	there.use("one more", 0)
 	commit = here.stage(there)
-	if here.app.CheckStagedRoom(here.last.Time) == nil {
-		t.Error("the refusal is not foretold")
-	}
 	if r := here.apply(commit); r.Status != RestoreNoRoom {
 		t.Errorf("%+v", r)
 	}

@@ -247,26 +247,3 @@ func (t *table) add(r record) {
 		t.countPromise(&r)
 	}
 }
-
-// adopt adds the keys of another cluster, as if they were first used at entry e, the commit of the
-// restore. It skips known keys. If the table has too little space, it skips the oldest keys. From
-// LevelPromises on, a merger takes its place.
-func (t *table) adopt(from *table, e raft.Entry) {
-	t.floor = e.Index
-	size := 0
-	var unknown []record
-	for r := range from.records() {
-		if t.find(r.key) == nil {
-			r.index, r.term, r.time = e.Index, e.Term, e.Time
-			unknown = append(unknown, r)
-			size += r.cost()
-		}
-	}
-	for len(t.byKey)+len(unknown) > t.limits.Keys || t.bytes+size > t.limits.TableBytes {
-		size -= unknown[0].cost()
-		unknown = unknown[1:]
-	}
-	for _, r := range unknown {
-		t.add(r)
-	}
-}

@@ -6,9 +6,6 @@ import (
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
 
-// LevelBatches is the level of the cluster from which a Store applies a Batch. It equals lock.LevelBatches.
-const LevelBatches = 8
-
 // Limits of the format.
 const (
 	MaxBatchCommands = 1000
@@ -50,5 +47,3 @@ func decodeBatch(b []byte) (commands [][]byte) {
 	}
 	return commands
 }
-
-func (s *Store) knowsBatches() bool { return s.LockLevel() >= LevelBatches }

@@ -9,10 +9,6 @@ import (
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
 
-// LevelFences is the level of the cluster from which a Store applies fenced commands, and writes snapshots of
-// version 2. It equals lock.LevelQueues.
-const LevelFences = 5
-
 // Locks is the replicated state of the locks beside a Store.
 type Locks interface {
 	Holds(name string, token raft.Index) bool
@@ -75,16 +71,6 @@ func (s *Store) lockAfter(put *Operation, binds raft.Index) raft.Index {
 
 // UseLocks must be called before the first Apply. The caller then reports the end of each lock with LockEnded.
 func (s *Store) UseLocks(locks Locks) { s.locks = locks }
-
-// LockLevel returns the level of the locks beside the Store, or 0 without them.
-func (s *Store) LockLevel() int {
-	if s.locks == nil {
-		return 0
-	}
-	return s.locks.Level()
-}
-
-func (s *Store) knowsFences() bool { return s.LockLevel() >= LevelFences }
 
 // LockEnded has the next call of Apply remove the ephemeral keys of a lock. It runs on the goroutine of Apply.
 func (s *Store) LockEnded(token raft.Index) { s.ended = append(s.ended, token) }

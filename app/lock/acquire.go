@@ -83,7 +83,7 @@ func (a *Agent) Acquire(ctx context.Context, r Request) (l Lock, err error) {
 	if r.Admit == nil {
 		r.Admit = func(take func() error) error { return take() }
 	}
-	if a.state.Level() < LevelLeases || r.Lease >= r.TTL {
+	if r.Lease >= r.TTL {
 		r.Lease = 0
 	}
 	command := record{

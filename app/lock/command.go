@@ -88,7 +88,7 @@ type record struct {
 	Data    *Data       `cbor:"12,keyasint,omitempty"` // kindData
 	DataID  string      `cbor:"13,keyasint,omitempty"` // kindAcquire, of a lock with Data
 	Level   int         `cbor:"14,keyasint,omitempty"` // kindLevel
-	Lease   raft.Time   `cbor:"15,keyasint,omitempty"` // kindAcquire, from LevelLeases on
+	Lease   raft.Time   `cbor:"15,keyasint,omitempty"` // kindAcquire
 }
 
 // Start identifies the present run of a device. Both numbers change with each start.
@@ -103,7 +103,7 @@ func Acquire(name string, device raft.NodeID, ttl raft.Time, address string, sta
 	return encode(record{Kind: kindAcquire, Name: name, Device: device, TTL: ttl, Address: address, Boot: start.Boot, Agent: start.Agent})
 }
 
-// AcquireWithLease is Acquire with a Lock.Lease. It needs LevelLeases.
+// AcquireWithLease is Acquire with a Lock.Lease.
 func AcquireWithLease(name string, device raft.NodeID, ttl, lease raft.Time, start Start) ([]byte, error) {
 	return encode(record{Kind: kindAcquire, Name: name, Device: device, TTL: ttl, Lease: lease, Boot: start.Boot, Agent: start.Agent})
 }
@@ -141,7 +141,7 @@ func (r *record) check() error {
 		return r.Setting.check()
 	}
 	if r.Kind == kindLevel {
-		if r.Level < LevelObjects || r.Level > KnownLevel() {
+		if r.Level < LevelObjects { // a level above KnownLevel is valid, and stops the device: see State.Failure
 			return fmt.Errorf("%w: there is no level %d", ErrBadCommand, r.Level)
 		}
 		return nil

@@ -23,16 +23,10 @@ func acquireLease(t *testing.T, a *Agent, name string) Lock {
 	return l
 }
 
-func TestShortLeaseNeedsItsLevel(t *testing.T) {
+func TestShortLeaseOutlastsASnapshot(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		c := newCluster()
 		a := c.agent(leaseOwner)
-		if l := acquireLease(t, a, "early"); l.Lease != 0 {
-			t.Errorf("at level %d: %+v", c.locks.Level(), l)
-		}
-		if err := a.Raise(t.Context(), LevelLeases); err != nil {
-			t.Fatal(err)
-		}
 		acquireLease(t, a, "late")
 		restored := newCluster().locks
 		if err := restored.Restore(c.locks.Snapshot()); err != nil || restored.Lock("late").Lease != 1500 {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -19,22 +18,6 @@ const SessionPrefix = "~"
 // MaxSessions is apart from MaxLocks, so that sessions cannot keep a service from its lock. It is a constant of
 // the format.
 const MaxSessions = 512
-
-// MaxLocksAt returns the limit of locks at a level.
-func MaxLocksAt(level int) int {
-	if level < LevelBatches {
-		return MaxLocks
-	}
-	return MaxLocks + fair.Locks.Reserve
-}
-
-// MaxSessionsAt returns the limit of sessions at a level.
-func MaxSessionsAt(level int) int {
-	if level < LevelBatches {
-		return MaxSessions
-	}
-	return MaxSessions + fair.Sessions.Reserve
-}
 
 var sessionNames = regexp.MustCompile(`^` + SessionPrefix + `[A-Za-z0-9_-]+$`)
 

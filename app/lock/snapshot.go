@@ -45,26 +45,12 @@ func split(data []byte) (s stored, inner []byte, err error) {
 		level = int(r.Byte())
 		content = &s
 	}
-	if level > KnownLevel() {
-		return s, nil, fmt.Errorf("a snapshot of locks has level %d: %w", level, wire.ErrVersion)
+	if err := checkLevel(level); err != nil {
+		return s, nil, err
 	}
 	if err := wire.Unmarshal(r.Take(r.Size(len(data))), content); err != nil {
 		return s, nil, fmt.Errorf("not a snapshot of locks: %w", err)
 	}
 	s.Level = level
 	return s, r.Rest, nil
-}
-
-// LevelToAdopt returns the level that a cluster must have before it can adopt a snapshot.
-func LevelToAdopt(data []byte) int {
-	own, _, _ := split(data) // Adopt reports the error
-	return own.levelToAdopt()
-}
-
-// levelToAdopt asks for none of the levels before LevelQueues, because logs have restores that did without them.
-func (s stored) levelToAdopt() int {
-	if s.Level < LevelQueues {
-		return LevelLocks
-	}
-	return s.Level
 }

@@ -93,21 +93,6 @@ func (a *App) reclaimEnded(now raft.Time) {
 	a.ended = nil
 }
 
-// enableWorkerRules brings the rules of lock.LevelWorkers into force at the entry that raises the level.
-func (a *App) enableWorkerRules(now raft.Time) {
-	if a.hasWorkerRules() || a.locks.Level() < lock.LevelWorkers {
-		return
-	}
-	a.mu.Lock()
-	defer a.notifyAndUnlock()
-	a.jobs.setWorkerRulesSince(now)
-}
-
-// hasWorkerRules reports whether the rules of lock.LevelWorkers are in force. Entries from before that level must be
-// replayed by the earlier rules, or devices would reach different states. A caller holds mu, unless it is the goroutine
-// of Apply.
-func (a *App) hasWorkerRules() bool { return a.jobs.workerRulesSince != 0 }
-
 // nextChange returns a channel that the next change closes. The caller holds mu.
 func (a *App) nextChange() <-chan struct{} {
 	if a.changed == nil {

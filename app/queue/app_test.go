@@ -136,7 +136,7 @@ func TestRestoreOfABackup(t *testing.T) {
 
 	other := blank(t)
 	d.equal(other.adopt(backup) != nil, true)
-	other.apply(lock.Raise(lock.LevelToAdopt(backup)))
+	other.apply(lock.Raise(lock.KnownLevel()))
 	d.must(other.adopt(backup))
 	other.put("d")
 	other.restarted().has("a waiting 1", "b waiting 1", "c waiting 0", "d waiting 0")

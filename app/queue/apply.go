@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -195,9 +194,8 @@ func (a *App) retryOrDrop(c Command, e raft.Entry) Result {
 	// interrupted has the workers that lose a running job.
 	var interrupted []worker
 	// A Retry of all jobs in a state leaves the late jobs as they are, because nobody has decided that those jobs are
-	// still wanted. Below lock.LevelBatches every Retry lifts deadlines, and such entries must replay with the same
-	// result.
-	keepsDeadlines := c.State != 0 && a.locks.Level() >= lock.LevelBatches
+	// still wanted.
+	keepsDeadlines := c.State != 0 && a.retryKeepsDeadlines()
 	for _, j := range jobs {
 		switch {
 		case c.State != 0 && j.State != c.State:

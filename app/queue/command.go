@@ -122,21 +122,6 @@ type Sign struct {
 	Begun raft.Index `cbor:"3,keyasint,omitempty"`
 }
 
-// Level returns the level that the cluster needs for the command.
-func (c Command) Level() int {
-	if c.usesBatch() {
-		return lock.LevelBatches
-	}
-	uses := []bool{
-		c.Kind > Drop, c.Ordered, c.After != 0, c.Within != 0, c.Stamp != nil, c.Waited != 0,
-		c.Jobs != nil, c.Heard != 0, c.Signs != nil, c.Unstarted, c.Lag != 0,
-	}
-	if slices.Contains(uses, true) {
-		return lock.LevelWorkers
-	}
-	return lock.LevelQueues
-}
-
 // Essence returns what all repetitions of the command have in common (see envelope.Variant), or nil if the repetitions
 // are equal byte for byte. Each repetition of a Put has a new Stamp, and would otherwise be refused as a different
 // command under the same idempotency key.

@@ -7,7 +7,6 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/app/kv"
-	"github.com/edgeraft/edgeraft/app/lock"
 )
 
 // Room is what the hard limits leave to one queue.
@@ -28,12 +27,8 @@ func (a *App) Room(queue string) Room {
 }
 
 func (a *App) room(queue string) Room {
-	queues := MaxQueues
-	if a.locks.Level() >= lock.LevelBatches {
-		queues += fair.Queues.Reserve
-	}
 	return Room{
-		Queues: queues - len(a.jobs.queues),
+		Queues: a.queueLimit() - len(a.jobs.queues),
 		Bytes:  a.jobs.keys.Room() - ReservedBytes,
 		Held:   a.jobs.queues[queue].bytes,
 	}

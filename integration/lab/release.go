@@ -12,12 +12,12 @@ import (
 
 // The released revisions, oldest first, whose programs and data must keep working.
 const (
-	FirstRelease    = "623af0f"  // 0.1
-	PreviousRelease = "9c539d0"  // 0.2, the last one without supervisors and --data
-	ThirdRelease    = "c403432"  // 0.3
-	FourthRelease   = "96b4109"  // 0.4
-	FifthRelease    = "d15b1d6"  // 0.5
-	SixthRelease    = "c382c5f8" // 0.6
+	FirstRelease  = "623af0f"  // 0.1
+	SecondRelease = "9c539d0"  // 0.2, the last one without supervisors and --data
+	ThirdRelease  = "c403432"  // 0.3
+	FourthRelease = "96b4109"  // 0.4
+	FifthRelease  = "d15b1d6"  // 0.5
+	SixthRelease  = "c382c5f8" // 0.6
 )
 
 // LastRelease is the revision of release 0.7. It is the only one that the tests build, because only its programs must

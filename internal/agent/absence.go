@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/comms"
 	"github.com/edgeraft/edgeraft/internal/absence"
 	"github.com/edgeraft/edgeraft/internal/sys/knock"
@@ -149,7 +148,6 @@ func (t *absenceTask) describe(ctx context.Context, d *device, owners []raft.Nod
 
 // leaseFacts decide whether this device takes a short lease.
 type leaseFacts struct {
-	level    int
 	mqtt     bool
 	wireless string // the interface that leads to a voter
 	fsync    time.Duration
@@ -158,8 +156,6 @@ type leaseFacts struct {
 // obstacle returns the reason why a short lease would only cause pauses and moves, or "".
 func (f leaseFacts) obstacle() string {
 	switch {
-	case f.level < lock.LevelLeases:
-		return "not all members know short leases"
 	case f.mqtt:
 		return "it reaches a voter through MQTT"
 	case f.wireless != "":
@@ -173,7 +169,7 @@ func (f leaseFacts) obstacle() string {
 // LeaseObstacle implements app.LeaseJudge.
 func (a *agent) LeaseObstacle(ctx context.Context) string {
 	stats := a.db.Stats()
-	f := leaseFacts{level: a.locks.State().Level(), fsync: stats.Saving / time.Duration(max(stats.Saves, 1))}
+	f := leaseFacts{fsync: stats.Saving / time.Duration(max(stats.Saves, 1))}
 	d := a.current()
 	if d == nil {
 		return f.obstacle()

@@ -37,7 +37,7 @@ func (a *agent) tendProgram(ctx context.Context, d *device, f *health.Facts) {
 	p := a.program.app
 	before := a.program.traits()
 	if f.Status.Cluster.Leader == f.Status.Node.ID && p.inForce() < p.newest {
-		limited, cancel := context.WithTimeout(ctx, levelTimeout)
+		limited, cancel := context.WithTimeout(ctx, memberTimeout)
 		if _, err := a.switchVersion(limited); err != nil {
 			a.log.Info("the version of the App is not switched yet", "error", err)
 		}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/edgeraft/edgeraft/app"
 	"github.com/edgeraft/edgeraft/app/envelope"
-	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/wire"
@@ -77,12 +76,9 @@ func (a *agent) switchVersion(ctx context.Context) (silent []string, err error) 
 	if err != nil {
 		return nil, err
 	}
-	version, silent := f.CommonVersion(lock.LevelObjects)
+	version, silent := f.CommonVersion()
 	if len(silent) > 0 || version <= a.program.app.inForce() {
 		return silent, nil
-	}
-	if err := a.UseLevel(ctx, lock.LevelObjects); err != nil {
-		return nil, err
 	}
 	command, err := envelope.Command("", 0, encodeVersion(version))
 	if err == nil {

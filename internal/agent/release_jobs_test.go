@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
@@ -20,7 +22,7 @@ import (
 
 func TestTimedJobsOfReleaseKeepTheirTimes(t *testing.T) {
 	testenv.Slow(t)
-	checkEachFixture(t, lab.SixthRelease, func(s served) {
+	checkSince06(t, func(s served) {
 		worker := s.newWorker()
 		for _, part := range []string{"snapshot", "sealed", "ring"} {
 			s.expectTimedQueue(part+"-timed", worker)
@@ -30,7 +32,7 @@ func TestTimedJobsOfReleaseKeepTheirTimes(t *testing.T) {
 
 func TestOrderedJobsOfReleaseKeepTheirOrder(t *testing.T) {
 	testenv.Slow(t)
-	checkEachFixture(t, lab.SixthRelease, func(s served) {
+	checkSince06(t, func(s served) {
 		worker := s.newWorker()
 		for _, part := range []string{"snapshot", "sealed", "ring"} {
 			s.expectOrderedQueue(part+"-ordered", worker)
@@ -38,11 +40,51 @@ func TestOrderedJobsOfReleaseKeepTheirOrder(t *testing.T) {
 	})
 }
 
+func TestBatchesOfReleaseOpenWhole(t *testing.T) {
+	testenv.Slow(t)
+	checkEachFixture(t, lab.LastRelease, func(s served) {
+		for _, part := range []string{"snapshot", "sealed", "ring"} {
+			jobs, err := s.Jobs(s.t.Context(), part+"-batch", "")
+			must(s.t, err)
+			s.expectValues("the queue", jobs, "single", part+" one", part+" two", part+" three")
+		}
+	})
+
+	s := serve(t, folderOf(t, lab.LastRelease+"/single"))
+	s.await("a leader", hasLeader)
+	s.expect("GET /v1/kv/absent", "", "", "not_found") // a read waits until this device has applied its log
+	var want, got []string
+	for _, part := range []string{"snapshot", "sealed", "ring"} {
+		want = append(want, part+" command", part+" one", part+" two", part+" three")
+	}
+	errEnough := errors.New("all commands have come")
+	err := s.Watch(t.Context(), client.WatchOptions{Commands: true, From: 1}, func(e api.Event) error {
+		value, err := e.Data()
+		if got = append(got, string(value)); len(got) == len(want) {
+			return errEnough
+		}
+		return err
+	})
+	if !errors.Is(err, errEnough) || !slices.Equal(got, want) {
+		t.Errorf("the commands are %q, want %q: %v", got, want, err)
+	}
+}
+
 // Device shed has put the jobs while device house was off. The first reading was committed before that.
 func TestOutboxOfReleaseArrivesWhole(t *testing.T) {
 	testenv.Slow(t)
+	t.Run(lab.SixthRelease, func(t *testing.T) { expectOutboxArrives(t, lab.SixthRelease) })
+	t.Run(lab.LastRelease, func(t *testing.T) {
+		s := expectOutboxArrives(t, lab.LastRelease)
+		arrived, err := s.Jobs(t.Context(), "batch", "")
+		must(t, err)
+		s.expectValues("the queue", arrived, "one", "two", "three", "single")
+	})
+}
+
+func expectOutboxArrives(t *testing.T, release string) served {
 	readings := []string{"first", "\x00\xff", strings.Repeat("x", 20_000), "last"}
-	house, shed := releasedPair(t)
+	house, shed := releasedPair(t, release)
 	s := serve(t, shed)
 	waiting, err := s.OutboxJobs(t.Context(), "readings")
 	must(t, err)
@@ -57,6 +99,7 @@ func TestOutboxOfReleaseArrivesWhole(t *testing.T) {
 	worker := s.newWorker()
 	s.expectTimedQueue("timed", worker)
 	s.expectOrderedQueue("ordered", worker)
+	return s
 }
 
 // The snapshot has the name attic, and the log has the name cellar. The configured name counts only when a device joins.
@@ -66,7 +109,7 @@ func TestRenamedMembersOfReleaseKeepTheirNames(t *testing.T) {
 	single.Name = "single"
 	serve(t, single).expectMembers("attic")
 
-	house, shed := releasedPair(t)
+	house, shed := releasedPair(t, lab.SixthRelease)
 	if got := nameAsNewMember(shed); got != "cellar" {
 		t.Errorf("after the loss of its database, the device would join as %q", got)
 	}
@@ -76,10 +119,10 @@ func TestRenamedMembersOfReleaseKeepTheirNames(t *testing.T) {
 }
 
 // releasedPair unpacks the two members of a cluster, and gives them new addresses.
-func releasedPair(t *testing.T) (house, shed config.Config) {
+func releasedPair(t *testing.T, release string) (house, shed config.Config) {
 	peers := []string{testenv.Address(t), testenv.Address(t)}
 	unpack := func(name, address string) config.Config {
-		cfg := folderOf(t, lab.SixthRelease+"/"+name)
+		cfg := folderOf(t, release+"/"+name)
 		must(t, os.RemoveAll(filepath.Join(cfg.DataDir, "addresses")))
 		cfg.Name = name
 		cfg.UDP.Listen = address

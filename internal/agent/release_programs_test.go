@@ -35,9 +35,15 @@ func checkEachFixture(t *testing.T, release string, check func(served)) {
 	})
 }
 
+// checkSince06 is checkEachFixture for the releases from 0.6 on.
+func checkSince06(t *testing.T, check func(served)) {
+	checkEachFixture(t, lab.SixthRelease, check)
+	checkEachFixture(t, lab.LastRelease, check)
+}
+
 func TestQueuesOfReleaseOpenWhole(t *testing.T) {
 	testenv.Slow(t)
-	for _, release := range []string{lab.FifthRelease, lab.SixthRelease} {
+	for _, release := range []string{lab.FifthRelease, lab.SixthRelease, lab.LastRelease} {
 		checkEachFixture(t, release, served.expectFixtureQueues)
 	}
 }
@@ -101,7 +107,7 @@ func TestSealedObjectsOfReleaseOpenWhole(t *testing.T) {
 func TestOutcomesOfReleaseOpenWhole(t *testing.T) {
 	testenv.Slow(t)
 	testenv.Command(t, "python3", "python3")
-	checkEachFixture(t, lab.SixthRelease, func(s served) {
+	checkSince06(t, func(s served) {
 		for _, name := range []string{"snapshot-ledger", "sealed-ledger", "ring-ledger"} {
 			if o, err := s.Object(s.t.Context(), name); err != nil || o.Checkpoint >= o.Number {
 				s.t.Fatalf("%s has no command after its checkpoint: %+v, %v", name, o, err)

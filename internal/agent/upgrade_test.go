@@ -184,6 +184,9 @@ func (s served) expectFixtureState(release string) {
 	case lab.SixthRelease:
 		keys += 3             // the module marks the first checkpoint of each ledger as checked
 		idempotencyKeys += 30 // 18 jobs from the command line, and three ledgers, each with three commands and that mark
+	case lab.LastRelease:
+		keys += 3
+		idempotencyKeys += 39 // as before, and in each part two batches and a job
 	}
 	if st, err := s.Status(s.t.Context()); err != nil || st.State.Keys != keys || st.State.IdempotencyKeys != idempotencyKeys {
 		s.t.Errorf("the state has %+v: %v", st.State, err)
@@ -258,7 +261,7 @@ func TestFoldersOfReleasesOpenWhole(t *testing.T) {
 	for _, fixture := range []string{
 		"623af0f/single", "623af0f/restored", "623af0f/staged", "623af0f/set-aside", "9c539d0/single", "9c539d0/restored",
 		"c403432/single", "c403432/restored", "96b4109/single", "96b4109/restored", "d15b1d6/single", "d15b1d6/restored",
-		"c382c5f8/single", "c382c5f8/restored",
+		"c382c5f8/single", "c382c5f8/restored", "be7bafa4/single", "be7bafa4/restored",
 	} {
 		t.Run(fixture, func(t *testing.T) {
 			release, _, _ := strings.Cut(fixture, "/")
@@ -269,7 +272,7 @@ func TestFoldersOfReleasesOpenWhole(t *testing.T) {
 				switch release {
 				case lab.ThirdRelease:
 					s.expectFixtureServices(api.ServiceSpec{})
-				case lab.FourthRelease, lab.FifthRelease, lab.SixthRelease:
+				case lab.FourthRelease, lab.FifthRelease, lab.SixthRelease, lab.LastRelease:
 					s.expectFixtureServices(api.ServiceSpec{Freeze: true, Fast: true, Meant: []string{"/etc/hostname"}})
 					s.expectFixtureObjects()
 				}
@@ -281,7 +284,7 @@ func TestFoldersOfReleasesOpenWhole(t *testing.T) {
 }
 
 func TestBackupsOfReleasesRestore(t *testing.T) {
-	for _, release := range []string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease, lab.FourthRelease, lab.FifthRelease, lab.SixthRelease} {
+	for _, release := range []string{lab.FirstRelease, lab.SecondRelease, lab.ThirdRelease, lab.FourthRelease, lab.FifthRelease, lab.SixthRelease, lab.LastRelease} {
 		t.Run(release, func(t *testing.T) {
 			s := serve(t, folderOf(t, ""))
 			s.expect("POST /v1/init", "", "", "cluster_id")
@@ -289,7 +292,7 @@ func TestBackupsOfReleasesRestore(t *testing.T) {
 			s.expect("POST /v1/restore", "", strings.Replace(string(contentOf(t, path)), "second", "SECOND", 1), "damaged")
 			s.restoreFile(path)
 			s.expectFixtureState(release)
-			if slices.Contains([]string{lab.FourthRelease, lab.FifthRelease, lab.SixthRelease}, release) {
+			if slices.Contains([]string{lab.FourthRelease, lab.FifthRelease, lab.SixthRelease, lab.LastRelease}, release) {
 				s.expectFixtureObjects()
 			}
 			if all, err := s.Locks(t.Context()); err != nil || len(all.Locks) > 0 {

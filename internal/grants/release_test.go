@@ -11,7 +11,7 @@ import (
 
 // The release's `access add` has written the files: scripts/make-fixtures.sh.
 func TestGrantsOfReleaseOpenWhole(t *testing.T) {
-	for _, release := range []string{lab.FifthRelease, lab.SixthRelease} {
+	for _, release := range []string{lab.FifthRelease, lab.SixthRelease, lab.LastRelease} {
 		t.Run(release, func(t *testing.T) { expectGrantsOf(t, release) })
 	}
 }

@@ -76,7 +76,7 @@ func (bl Backlog) with(j Job) Backlog {
 // the bytes among the queues.
 func admits(backlogs map[string]Backlog, p *Put) bool {
 	user := p.User
-	cost := p.addTo(Backlog{}).Bytes
+	cost := p.cost()
 	free := MaxBytes
 	// backlogsOfUser counts the backlogs that the user has begun, and those of each group around the user.
 	backlogsOfUser := make([]int, len(user))

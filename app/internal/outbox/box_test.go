@@ -65,7 +65,7 @@ func TestRecordFormat(t *testing.T) {
 	must(t, err)
 	key, err := encode(numberKey(7), acceptedKey{digestOf([]byte("k")), 9})
 	must(t, err)
-	plan := new(Planner).Plan([]Job{{Series: []byte("s"), Number: 26}}, func(string) bool { return false }, true)
+	plan := new(Planner).Plan([]Job{{Series: []byte("s"), Number: 26}}, func(string) bool { return false })
 	const want = "01a401416302417303416b04f55de30b68 01a201508254c329a92850f6d539dd376f4816ee0209bfd90b6c outbox/73/1a/0+"
 	if got := fmt.Sprintf("%x %x %s", job, key, plan.Key); got != want {
 		t.Errorf("got %s", got)

@@ -19,30 +19,12 @@ const (
 // Put is a job with what is known of its caller.
 type Put struct {
 	Job
-	// FurtherJobs has further jobs of the same queue. They are stored together with Job, or not at all.
-	FurtherJobs []Job
 	// User names the caller, and then the groups around it, as in fair.Claim.
 	User []string
 	// Repeatable means that the caller has chosen Job.Key, holds its Claim, and may repeat the put with it. The outbox
 	// then remembers the key with Sum, which is a checksum that tells this put from a different put under the same key.
 	Repeatable bool
 	Sum        uint32
-}
-
-func (p *Put) jobs() []*Job {
-	all := []*Job{&p.Job}
-	for i := range p.FurtherJobs {
-		all = append(all, &p.FurtherJobs[i])
-	}
-	return all
-}
-
-// addTo returns the backlog with the jobs of the put appended. Its numbers are right only if the jobs have theirs.
-func (p *Put) addTo(bl Backlog) Backlog {
-	for _, j := range p.jobs() {
-		bl = bl.with(*j)
-	}
-	return bl
 }
 
 // pendingPut is a Put on its way to the card. The holder of Box.writing sets done and err.
@@ -86,12 +68,9 @@ func (b *Box) admitPending() (admitted []*pendingPut) {
 			continue
 		}
 		bl := backlogOf(backlogs, p.Queue, p.User)
-		first := bl.nextNumber()
-		for i, j := range p.jobs() {
-			j.Series = bl.series
-			j.Number = first + uint64(i)
-		}
-		backlogs[p.Queue] = p.addTo(bl)
+		p.Series = bl.series
+		p.Number = bl.nextNumber()
+		backlogs[p.Queue] = bl.with(p.Job)
 		admitted = append(admitted, p)
 	}
 	b.pending = nil
@@ -106,7 +85,7 @@ func (b *Box) store(admitted []*pendingPut) {
 	var forgotten []digest
 	err := b.commit(func(in buckets, backlogs map[string]Backlog) (err error) {
 		for _, p := range admitted {
-			backlogs[p.Queue] = p.addTo(backlogOf(backlogs, p.Queue, p.User))
+			backlogs[p.Queue] = backlogOf(backlogs, p.Queue, p.User).with(p.Job)
 		}
 		forgotten, err = writeJobs(in, admitted, b.lastKeyNumber)
 		return err
@@ -129,7 +108,7 @@ func (b *Box) store(admitted []*pendingPut) {
 			bl.series = p.Series
 			b.BacklogBegun.Wake()
 		}
-		b.backlogs[p.Queue] = p.addTo(bl)
+		b.backlogs[p.Queue] = bl.with(p.Job)
 		if p.Repeatable {
 			b.acceptedKeys[digestOf(p.Key)] = p.Sum
 			b.lastKeyNumber++
@@ -145,10 +124,8 @@ func (b *Box) store(admitted []*pendingPut) {
 func writeJobs(in buckets, puts []*pendingPut, lastKeyNumber uint64) (forgotten []digest, err error) {
 	keys := in[keysBucket]
 	for _, p := range puts {
-		for _, j := range p.jobs() {
-			if err := put(in[jobsBucket], jobKey(j.Queue, j.Number), *j); err != nil {
-				return nil, err
-			}
+		if err := put(in[jobsBucket], jobKey(p.Queue, p.Number), p.Job); err != nil {
+			return nil, err
 		}
 		if !p.Repeatable {
 			continue

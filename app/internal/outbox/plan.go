@@ -34,8 +34,8 @@ type Proposal struct {
 }
 
 // Plan chooses the next proposal from the first jobs of a backlog, of which there must be at least one. knows reports
-// whether the cluster has a result for an idempotency key. canGroup says whether the cluster accepts a queue.PutMany.
-func (p *Planner) Plan(front []Job, knows func(key string) bool, canGroup bool) Proposal {
+// whether the cluster has a result for an idempotency key.
+func (p *Planner) Plan(front []Job, knows func(key string) bool) Proposal {
 	first := front[0]
 	if name := first.name(); p.job != name {
 		*p = Planner{job: name, alone: first.Proposed}
@@ -48,7 +48,7 @@ func (p *Planner) Plan(front []Job, knows func(key string) bool, canGroup bool) 
 	}
 	ownKey := first.ownKey(p.refusals)
 	known := knows(ownKey)
-	if known || !canGroup {
+	if known {
 		p.alone = true
 	}
 	if p.alone {

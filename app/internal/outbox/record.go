@@ -12,8 +12,7 @@ import (
 
 const (
 	version = 1
-	// batchVersion marks a Job with More. Release 0.6 refuses a file with this version, whereas it would take the
-	// unknown field for damage.
+	// batchVersion marks a Job with More. The two versions differ in nothing else.
 	batchVersion = 2
 
 	jobsBucket = "jobs"

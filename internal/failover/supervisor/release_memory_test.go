@@ -32,8 +32,14 @@ func loadMemory(t *testing.T, root failover.Root, path string) reconcile.Memory 
 }
 
 func TestMemoryOfReleaseOpensWhole(t *testing.T) {
+	for _, release := range []string{lab.SixthRelease, lab.LastRelease} {
+		t.Run(release, func(t *testing.T) { expectWholeMemory(t, release) })
+	}
+}
+
+func expectWholeMemory(t *testing.T, release string) {
 	t.Run("holder", func(t *testing.T) {
-		root, _ := releasedShop(t, lab.SixthRelease, "holder")
+		root, _ := releasedShop(t, release, "holder")
 		m := loadMemory(t, root, memoryInRun)
 		if m.HolderToken == 0 || m.Stage != reconcile.Open || len(m.Floors) != 3 || !slices.Equal(m.ClusterFloors, m.Floors) {
 			t.Errorf("the memory lacks the run or its floors: %+v", m)
@@ -46,7 +52,7 @@ func TestMemoryOfReleaseOpensWhole(t *testing.T) {
 		}
 	})
 	t.Run("standby", func(t *testing.T) {
-		root, _ := releasedShop(t, lab.SixthRelease, "standby")
+		root, _ := releasedShop(t, release, "standby")
 		m := loadMemory(t, root, memoryOnCard)
 		if m.HolderToken != 0 || len(m.Held()) > 0 {
 			t.Errorf("the standby remembers a run: %+v", m)

@@ -37,7 +37,7 @@ func releasedShop(t *testing.T, release, device string) (failover.Root, service.
 
 // forEachProject checks each release that has stored the shop.
 func forEachProject(t *testing.T, check func(t *testing.T, release string)) {
-	for _, release := range []string{lab.FifthRelease, lab.SixthRelease} {
+	for _, release := range []string{lab.FifthRelease, lab.SixthRelease, lab.LastRelease} {
 		t.Run(release, func(t *testing.T) { check(t, release) })
 	}
 }

@@ -62,13 +62,13 @@ func (f *Facts) NewestState() (index uint64) {
 
 // CommonVersion returns the newest version of the App that all members have, and the members that have
 // not told theirs. A member below the level counts as version 1.
-func (f *Facts) CommonVersion(level int) (version int, silent []string) {
+func (f *Facts) CommonVersion() (version int, silent []string) {
 	var all []int
 	for _, m := range f.Status.Members {
 		switch t, told := f.traitsOf(m.ID); {
 		case !told:
 			silent = append(silent, f.nameOf(m.ID))
-		case t.App == nil || t.Level < level:
+		case t.App == nil:
 			return 1, nil
 		default:
 			all = append(all, t.App.Version)

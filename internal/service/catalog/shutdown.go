@@ -196,7 +196,7 @@ func (s *Shutdowns) change(ctx context.Context, next func(shutdown, []api.Member
 	default:
 		setting.Value, _ = json.Marshal(after) // texts always encode
 	}
-	return s.Catalog.set(ctx, setting)
+	return s.Catalog.Locks.Set(ctx, setting)
 }
 
 // ShutsDown reports whether all services are to stop, because the quorum ends with devices that shut down.

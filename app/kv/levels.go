@@ -1,0 +1,22 @@
+package kv
+
+// The rules in this file are frozen, because the entries of earlier levels must replay with the results that they once had.
+
+// LevelFences is the level of the cluster from which a Store applies fenced commands, and writes snapshots of
+// version 2. It equals lock.LevelQueues.
+const LevelFences = 5
+
+// LevelBatches is the level of the cluster from which a Store applies a Batch. It equals lock.LevelBatches.
+const LevelBatches = 8
+
+// LockLevel returns the level of the locks beside the Store, or 0 without them.
+func (s *Store) LockLevel() int {
+	if s.locks == nil {
+		return 0
+	}
+	return s.locks.Level()
+}
+
+func (s *Store) knowsFences() bool { return s.LockLevel() >= LevelFences }
+
+func (s *Store) knowsBatches() bool { return s.LockLevel() >= LevelBatches }
