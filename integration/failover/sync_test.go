@@ -101,3 +101,34 @@ func TestSyncedFolders(t *testing.T) {
 		t.Logf("%s: %d files, %d versions that lost", a.Name(), len(folderContent(c, a, false)), len(folderContent(c, a, true)))
 	}
 }
+
+// The releases have stored these backups after `edgeraft lock --files`: scripts/make-fixtures.sh.
+func TestFilesOfAnOldBackupAreExported(t *testing.T) {
+	t.Parallel()
+	var list strings.Builder
+	for i := range 30000 {
+		fmt.Fprintln(&list, i+1)
+	}
+	for _, release := range []string{lab.SecondRelease, lab.LastRelease} {
+		a := harness.NewFolders(t, 1).Agents[0]
+		a.Must("restore", "--yes", "../../internal/agent/testdata/"+release+"/files.backup")
+		prints(a, "lock\tzigbee", "files")
+		dir := filepath.Join(t.TempDir(), "new")
+		a.Must("files", "export", "zigbee", dir)
+		for name, want := range map[string]string{"devices/list": list.String(), "key": "secret\n"} {
+			if got, err := os.ReadFile(filepath.Join(dir, name)); string(got) != want {
+				t.Errorf("%s: %s has %.20q: %v", release, name, got, err)
+			}
+		}
+		if info, err := os.Stat(filepath.Join(dir, "key")); err != nil || info.Mode() != 0o600 {
+			t.Errorf("%s: the key is %v: %v", release, info, err)
+		}
+		if top, err := os.ReadDir(dir); len(top) != 2 {
+			t.Errorf("%s: the folder has %v: %v", release, top, err)
+		}
+		// The backups also have a report about a symbolic link that was left out.
+		if status := a.Must("status", "--json"); strings.Contains(status, "files_") {
+			t.Errorf("%s: the status is %s", release, status)
+		}
+	}
+}
