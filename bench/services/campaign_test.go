@@ -79,7 +79,7 @@ func newCampaignSite(b *testing.B) *systemd.Site {
 	}
 	s := systemd.NewCustomSite(b, systemd.Newest, lab.LastRelease, func(*systemd.Machine) {})
 	for _, m := range s.Machines[:2] {
-		m.InstallPackage(systemd.BuildPackage(b, "0.0.2"))
+		m.InstallPackage(systemd.BuildPackage(b, "0.8.2"))
 	}
 	systemd.AwaitMembers(b, len(s.Machines), s.Machines)
 	return s

@@ -33,7 +33,7 @@ var rivals = []rival{
 }
 
 func setUpEdgeraft(s *systemd.Site) {
-	deb := systemd.BuildPackage(s.T, "0.0.1")
+	deb := systemd.BuildPackage(s.T, "0.8.1")
 	for _, m := range s.Machines {
 		m.InstallPackage(deb)
 	}

@@ -33,7 +33,7 @@ func currentStatus(a *harness.Agent) api.Status {
 
 func TestCopiesOfAnImageFormACluster(t *testing.T) {
 	t.Parallel()
-	for name, release := range map[string]string{"this release": "", "0.5": lab.ReleaseBinary(t, lab.FifthRelease), "0.6": lab.ReleaseBinary(t, lab.SixthRelease)} {
+	for name, release := range map[string]string{"this release": "", "the last release": lab.ReleaseBinary(t, lab.LastRelease)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			net := lab.New(t, 4)

@@ -27,10 +27,10 @@ func awaitInvitationOnAll(c *harness.Cluster, want string) {
 	}
 }
 
-// A member that has lost its key file under release 0.5 fetches the invitation from members of that release.
+// A member that has lost its key file still has the invitation, also after an upgrade.
 func TestMemberWithoutKeyFile(t *testing.T) {
 	t.Parallel()
-	c := harness.ReleasedCluster(t, lab.FifthRelease)
+	c := harness.ReleasedCluster(t, lab.LastRelease)
 	first := invitationOf(c.Agents[0])
 	a := c.Agents[2]
 	for range 2 { // the second time, its own file `trust` has the invitation
@@ -43,7 +43,6 @@ func TestMemberWithoutKeyFile(t *testing.T) {
 		a.Must("status", "--wait", "2m")
 		awaitInvitationOnAll(c, first)
 	}
-	a.Fails([]string{"members", "rename", "attic"}, harness.ExitNo, "upgrade edgeraft on")
 }
 
 func TestReplacedInvitationNeverReturns(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-// The wrapper is of this release, so the old agents refuse its causes.
 func TestAlarmsOutlastAnUpgrade(t *testing.T) {
 	t.Parallel()
 	script := filepath.Join(t.TempDir(), "alarm")
@@ -21,7 +20,7 @@ func TestAlarmsOutlastAnUpgrade(t *testing.T) {
 		}
 	}
 	record("queue|crash")
-	c := harness.ReleasedCluster(t, lab.FifthRelease, "EDGERAFT_ON_ALARM="+script)
+	c := harness.ReleasedCluster(t, lab.LastRelease, "EDGERAFT_ON_ALARM="+script)
 	one := c.Agents[0]
 	failJob := func(queue string) {
 		one.AwaitCLI("queue", "put", "--attempts", "1", queue, "x")

@@ -10,14 +10,14 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-// The lock of a rebooted device expires under a leader of the previous release, which counts each read
-// of that device as a renewal. A wrapper of that release keeps another lock through the new agent.
+// The lock of a rebooted device expires under a leader of the last release.
+// A wrapper of that release keeps another lock through the new agent.
 func TestInheritedLockExpiresUnderAReleasedLeader(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
 	c := &harness.Cluster{T: t, Net: net, Agents: harness.WithKey(t, net, 3, append(harness.PeersOf(3), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)}
 	owner := c.Agents[0]
-	released := lab.ReleaseBinary(t, lab.PreviousRelease)
+	released := lab.ReleaseBinary(t, lab.LastRelease)
 	for _, a := range c.Others(owner) {
 		a.Release = released
 	}

@@ -10,10 +10,11 @@ import (
 	"testing"
 )
 
-// The released revisions, oldest first, whose programs and data must keep working.
+// The released revisions before LastRelease, oldest first. Their data must keep opening, and lies in testdata folders of
+// these names.
 const (
 	FirstRelease  = "623af0f"  // 0.1
-	SecondRelease = "9c539d0"  // 0.2, the last one without supervisors and --data
+	SecondRelease = "9c539d0"  // 0.2
 	ThirdRelease  = "c403432"  // 0.3
 	FourthRelease = "96b4109"  // 0.4
 	FifthRelease  = "d15b1d6"  // 0.5
@@ -47,12 +48,12 @@ func ReleaseBinaryARMv6(t testing.TB, revision string) string {
 	return buildRelease(t, revision, "edgeraft-armv6", `CGO_ENABLED=0 GOARCH=arm GOARM=6 go build -trimpath -o "$1" ./cmd/edgeraft`)
 }
 
-// ReleasePackage is like ReleaseBinary for the Debian package. Its version sorts before that of
-// any package of the working tree.
+// ReleasePackage is like ReleaseBinary for the Debian package. Its version is 0.7.0, because the next
+// package decides by it.
 func ReleasePackage(t testing.TB, revision string) string {
 	t.Helper()
-	return buildRelease(t, revision, "edgeraft.deb",
-		`VERSION=0.0.0 DIST=dist scripts/package.sh "$(dpkg --print-architecture)" && mv dist/edgeraft_*.deb "$1"`)
+	return buildRelease(t, revision, "edgeraft-0.7.0.deb",
+		`VERSION=0.7.0 DIST=dist scripts/package.sh "$(dpkg --print-architecture)" && mv dist/edgeraft_*.deb "$1"`)
 }
 
 // ReleaseModule is like ReleaseBinary for the Python module, as an archive for PYTHONPATH.

@@ -133,8 +133,8 @@ func TestReleasedWatchResumesAmongBatches(t *testing.T) {
 	a := harness.LoneAgent(t)
 	first := a.Must("propose", "0")
 	shown := a.Path("shown")
-	released := []string{"sh", "-c", `exec "$@" >"$0"`, shown, lab.ReleaseBinary(t, lab.SixthRelease), "watch", "--json", "--from", first}
-	a.Net.Start(a.Number, lab.Command{Name: "the watch of release 0.6", Args: released, Env: a.Env})
+	released := []string{"sh", "-c", `exec "$@" >"$0"`, shown, lab.ReleaseBinary(t, lab.LastRelease), "watch", "--json", "--from", first}
+	a.Net.Start(a.Number, lab.Command{Name: "the watch of the last release", Args: released, Env: a.Env})
 	want := "0\n"
 	for range 2 {
 		sendsLines(a, numbers(1, 2500), "propose")

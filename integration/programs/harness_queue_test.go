@@ -2,8 +2,6 @@ package programs
 
 import (
 	"fmt"
-	"os/exec"
-	"regexp"
 	"testing"
 	"time"
 
@@ -89,32 +87,4 @@ func failAll(a *harness.Agent) {
 	if err != nil {
 		a.T.Fatal(err)
 	}
-}
-
-// refusesDowngrade checks that an earlier release stops on the device's data, and leaves it as it is.
-func refusesDowngrade(a *harness.Agent, release string) {
-	a.T.Helper()
-	a.Proc.Terminate(time.Minute)
-	before := storedData(a)
-	a.Release = lab.ReleaseBinary(a.T, release)
-	a.Proc = a.Net.Start(a.Number, lab.Command{Name: "the earlier release", Args: a.CommandLine("run"), Env: a.Env})
-	err := a.Proc.Wait(time.Minute)
-	if err == nil || a.Proc.Running() || harness.Lacking(a.Proc.Log(), "install the newer edgeraft again") != nil {
-		a.T.Fatalf("the earlier release ended with: %v", err)
-	}
-	a.Release = ""
-	if after := storedData(a); after != before {
-		a.T.Errorf("the earlier release changed\n%s\ninto\n%s", before, after)
-	}
-	a.Start()
-}
-
-// storedData describes the data folder. The bytes of log.db are no measure, because each start counts a boot there.
-func storedData(a *harness.Agent) string {
-	a.T.Helper()
-	sums, err := exec.Command("find", a.Path("data"), "-type", "f", "!", "-name", "log.db", "-exec", "sha256sum", "{}", "+").Output()
-	if err != nil {
-		a.T.Fatal(err)
-	}
-	return string(sums) + regexp.MustCompile(`"boot":\d+`).ReplaceAllString(a.Must("log", "dump"), "")
 }

@@ -145,20 +145,19 @@ func TestOutboxThroughPartitionAndPowerCuts(t *testing.T) {
 	}
 }
 
-func TestOutboxBesideEarlierRelease(t *testing.T) {
+func TestOutboxOutlastsAnUpgradeAndARecovery(t *testing.T) {
 	t.Parallel()
-	c := harness.ReleasedCluster(t, lab.FifthRelease)
+	c := harness.ReleasedCluster(t, lab.LastRelease)
 	sensor := c.Agents[0]
-	sensor.Upgrade()
 	sensor.AwaitCLI("queue", "put", "--idempotency-key", "k", testQueue, "a")
 	c.Net.Isolate(sensor.Number)
 	putInOutbox(sensor, "b", "c")
 	answersWith(sensor, "queue put --outbox --after 1h later x", "outbox")
-	c.Net.Heal()
-	sensor.AwaitFinding("outbox_stuck", "later")
-	awaitQueue(c.Agents[1], api.Queue{Waiting: 3})
+	sensor.Upgrade()
+	sensor.AwaitFinding("outbox_waiting")
 	answersWith(sensor, "queue list later outbox", "x")
 	answersWith(sensor, "queue drop later outbox", "1")
+	c.Net.Heal()
 	forwards(sensor, "a", "b", "c")
 
 	c.Net.Isolate(sensor.Number)

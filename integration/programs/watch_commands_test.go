@@ -13,7 +13,7 @@ import (
 
 func TestCommandsOutlastKeysAndSnapshots(t *testing.T) {
 	t.Parallel()
-	c := harness.UpgradedCluster(t, smallLog, "EDGERAFT_LIMITS_WATCH_HISTORY_BYTES=131072")
+	c := harness.ReleasedCluster(t, "", smallLog, "EDGERAFT_LIMITS_WATCH_HISTORY_BYTES=131072")
 	leader := c.AwaitLeader(c.Agents)
 	off := c.Others(leader)[0]
 	first, err := leader.Propose("first")
@@ -22,12 +22,6 @@ func TestCommandsOutlastKeysAndSnapshots(t *testing.T) {
 	}
 	from := fmt.Sprint(first.Index)
 	expectCommands(leader, from, "first")
-	lab.Eventually(t, "the first watch makes snapshots keep commands", 2*time.Minute*harness.Slowness, func() error {
-		if applied := leader.MustStatus().Node.Applied; applied == first.Index {
-			return fmt.Errorf("no entry after %d", applied)
-		}
-		return nil
-	})
 	off.Proc.Kill()
 	missed, err := leader.Propose("missed")
 	if err != nil {

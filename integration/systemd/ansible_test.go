@@ -30,7 +30,7 @@ func TestAnsiblePlaybook(t *testing.T) {
 	t.Parallel()
 	NeedSystemd(t)
 	lab.NeedCommand(t, "ansible-playbook", "ansible-core")
-	deb := BuildPackage(t, "0.0.1")
+	deb := BuildPackage(t, "0.8.1")
 	root := lab.DebianRoot(t, Oldest, "minbase", slices.Concat(Packages, []string{"python3-apt"})...)
 	net := lab.New(t, 3)
 	names := []string{"kitchen", "attic", "cellar"}

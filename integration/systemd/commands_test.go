@@ -45,7 +45,7 @@ func TestServiceCommands(t *testing.T) {
 	// Small distributions have no D-Bus daemon.
 	s.Machines[2].Says("systemctl mask --now dbus.socket dbus.service")
 	s.step("refusals", s.refusals)
-	s.step("an old wrapper that may not signal its program", s.withoutCapKill)
+	s.step("a unit that may not signal its program", s.withoutCapKill)
 	s.step("add", s.addWiki)
 	defer s.ForbidOverlaps("wiki", "redis-server")()
 	s.step("the unit as it is", s.unitAsItIs)
@@ -87,7 +87,7 @@ func (s *Site) refusals() {
 }
 
 // withoutCapKill has a unit like Debian's openvpn-server@.service: root without CAP_KILL, and a program
-// that changes its user. Only systemd's watchdog can end it.
+// that changes its user.
 func (s *Site) withoutCapKill() {
 	pair := s.Machines[:2]
 	defer s.ForbidOverlaps("vpn")()
@@ -95,8 +95,7 @@ func (s *Site) withoutCapKill() {
 		m.Write("/etc/systemd/system/vpn.service",
 			"[Service]\nCapabilityBoundingSet=CAP_SETUID CAP_DAC_OVERRIDE\nExecStart=/usr/bin/setpriv --reuid=nobody /usr/local/bin/vpn 100000\n")
 		m.Says("cp /bin/sleep /usr/local/bin/vpn")
-		m.addAsBefore("vpn")
-		m.Says("systemctl start vpn")
+		m.Says("edgeraft service add vpn")
 	}
 	s.Holder("vpn", pair...)
 	pair[0].Says("edgeraft service move vpn device-2 && ! pgrep --exact vpn")

@@ -2,8 +2,6 @@ package systemd
 
 import (
 	"testing"
-
-	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 // notesFile depends on who starts it, and how.
@@ -189,14 +187,6 @@ func (s *Site) escapes() {
 	m.Says("edgeraft service restart web")
 	m.Soon("systemctl is-active client", "active")
 	m.Says("edgeraft service remove web && edgeraft service add boss --unit boss --unit worker && edgeraft service remove boss")
-
-	// The files of the earlier release start the installed program.
-	m.Put(lab.ReleaseBinary(s.T, lab.ThirdRelease), "/root/third")
-	m.Says("chmod +x /root/third && unshare --mount sh -c 'mount --bind /root/third /usr/bin/edgeraft && edgeraft service add kiosk'", "kiosk runs here")
-	m.Soon("edgeraft service status kiosk", "running on device-1\n  no standby\n  warning on device-1: kiosk.service opens a login session")
-	m.Says("mount --bind /root/third /usr/bin/edgeraft && systemctl restart edgeraft-service@kiosk; umount --lazy /usr/bin/edgeraft")
-	m.Soon("edgeraft service status kiosk", "its supervisor is of an earlier release")
-	m.Says("edgeraft service remove kiosk")
 }
 
 func (s *Site) undoUnit() {

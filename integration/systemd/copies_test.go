@@ -36,7 +36,7 @@ func TestCopiesOfACard(t *testing.T) {
 	t.Parallel()
 	NeedSystemd(t)
 	lab.NeedCommand(t, "dnsmasq", "dnsmasq-base")
-	deb := BuildPackage(t, "0.0.1")
+	deb := BuildPackage(t, "0.8.1")
 	for _, c := range []struct {
 		suite  string
 		client dhcpClient

@@ -25,7 +25,7 @@ type newcomer struct {
 func TestGettingStarted(t *testing.T) {
 	t.Parallel()
 	NeedSystemd(t)
-	deb := BuildPackage(t, "0.0.1")
+	deb := BuildPackage(t, "0.8.1")
 	for _, suite := range []string{Oldest, Newest} {
 		t.Run(suite, func(t *testing.T) {
 			t.Parallel() // the test mostly waits

@@ -47,7 +47,7 @@ type life struct {
 func TestPackage(t *testing.T) {
 	NeedSystemd(t)
 	root := debianRoot(t, Oldest)
-	l := &life{t: t, old: BuildPackage(t, "0.0.1"), new: BuildPackage(t, "0.0.2")}
+	l := &life{t: t, old: BuildPackage(t, "0.8.1"), new: BuildPackage(t, "0.8.2")}
 	net := lab.New(t, 3)
 	for i := range 3 {
 		l.machines = append(l.machines, boot(t, net, root, i+1))
@@ -204,7 +204,7 @@ func (l *life) upgrade() {
 	if len(errs) > 0 {
 		l.t.Errorf("proposals on the others failed: %v", errs)
 	}
-	if after.Version != "0.0.2" {
+	if after.Version != "0.8.2" {
 		l.t.Errorf("after the upgrade version %s runs", after.Version)
 	}
 	if after.Cluster.Leader == before.Node.ID || after.Node.ID != before.Node.ID {

@@ -125,7 +125,7 @@ func (r *repository) withChangedByte(file, text string, offset int, do func()) {
 func TestRepositoryIsSigned(t *testing.T) {
 	t.Parallel()
 	NeedSystemd(t)
-	deb := BuildPackage(t, "0.0.1")
+	deb := BuildPackage(t, "0.8.1")
 	for _, suite := range []string{Oldest, Newest} {
 		t.Run(suite, func(t *testing.T) {
 			s := &Site{T: t, Net: lab.New(t, clientDevice)}
@@ -145,7 +145,7 @@ func TestRepositoryIsSigned(t *testing.T) {
 
 			r.must(r.sign)
 			m.Says(install)
-			m.Says("systemctl is-active edgeraft && edgeraft version && python3 -c 'import edgeraft'", "0.0.1")
+			m.Says("systemctl is-active edgeraft && edgeraft version && python3 -c 'import edgeraft'", "0.8.1")
 		})
 	}
 }
@@ -155,7 +155,7 @@ func TestRepositoryScriptRefuses(t *testing.T) {
 	t.Parallel()
 	NeedSystemd(t)
 	s := &Site{T: t, Net: lab.New(t, clientDevice)}
-	r := s.serveRepository(BuildPackage(t, "0.0.1"))
+	r := s.serveRepository(BuildPackage(t, "0.8.1"))
 	r.must("gpg --quick-generate-key 'other packages' ed25519 sign never && mkdir empty")
 	const served = "cat dist/Packages dist/InRelease dist/edgeraft.asc"
 	before := r.must(served)

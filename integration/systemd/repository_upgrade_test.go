@@ -24,13 +24,13 @@ done
 
 var ledger = Stock{Name: "ledger", Process: "ledger", Client: "ping -c 1 10.77.0.75"}
 
-// newLedgerSite has three devices with the package of release 0.6, and with what Debian offers for automatic upgrades.
+// newLedgerSite has three devices with the package of the last release, and with what Debian offers for automatic upgrades.
 // Their owner has edited edgeraft.toml, and lets needrestart restart services without a question, as Ubuntu does.
 func newLedgerSite(t *testing.T) *Site {
 	NeedSystemd(t)
 	s := &Site{T: t, Net: lab.New(t, clientDevice)}
 	s.Root = lab.DebianRoot(t, Oldest, "minbase", slices.Concat(Packages, []string{"unattended-upgrades", "needrestart", "iputils-ping"})...)
-	deb := lab.ReleasePackage(t, lab.SixthRelease)
+	deb := lab.ReleasePackage(t, lab.LastRelease)
 	for i := range 3 {
 		s.Machines = append(s.Machines, s.NewMachine(i+1))
 	}
@@ -55,33 +55,27 @@ func newLedgerSite(t *testing.T) *Site {
 	return s
 }
 
-// All devices upgrade at the same moment: first by hand from release 0.6, and then by unattended-upgrades.
+// All devices upgrade at the same moment: first by hand from the last release, and then by unattended-upgrades.
 func TestUpgradeOfAllAtOnce(t *testing.T) {
 	t.Parallel()
 	s := newLedgerSite(t)
 	holder := s.Holder(ledger.Name)
-	r := s.serveRepository(BuildPackage(t, "0.0.1"))
+	r := s.serveRepository(BuildPackage(t, "0.8.1"))
 	for _, m := range s.Machines {
 		r.addOn(m)
 	}
-	s.upgradeAtOnce(holder, "0.0.1", "apt upgrade --yes")
+	s.upgradeAtOnce(holder, "0.8.1", "apt upgrade --yes")
 
-	r.publish(BuildPackage(t, "0.0.2"))
+	r.publish(BuildPackage(t, "0.8.2"))
 	s.OnAll("set -e\n" + s.block("operate/upgrading.md", "Upgrade automatically") + "\napt update")
-	s.upgradeAtOnce(holder, "0.0.2", "unattended-upgrade --verbose")
+	s.upgradeAtOnce(holder, "0.8.2", "unattended-upgrade --verbose")
 
-	const note = "An earlier release still supervises ledger"
-	for _, m := range s.Machines {
-		m.Soon("edgeraft status", note)
-		m.Says("edgeraft status", "sudo systemctl restart edgeraft-service@ledger.service", "on "+holder.Name())
-	}
 	if history := holder.Says("edgeraft history --json"); strings.Contains(history, api.OutageNoHolder) {
 		t.Errorf("the history says that something was down:\n%s", history)
 	}
 	s.checkLedger(holder)
 	holder.Says("systemctl restart edgeraft-service@ledger")
 	s.Holder(ledger.Name)
-	holder.Soon("! edgeraft status | grep '"+note+"'", "")
 	s.OnAll("! cat /var/lib/edgeraft/alarms")
 }
 

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
@@ -42,16 +41,7 @@ live program "$1"
 `
 )
 
-// addAsBefore runs `service add` of release 9c539d0, whose drop-in then starts the installed program.
-func (m *Machine) addAsBefore(args string) {
-	m.T.Helper()
-	m.Put(lab.ReleaseBinary(m.T, lab.PreviousRelease), "/root/previous")
-	m.Write("/root/empty.toml", "") // the packaged file has a table that the release does not know
-	m.must("unshare", "--mount", "sh", "-c", "chmod +x /root/previous && mount --bind /root/previous /usr/bin/edgeraft && edgeraft service add --config /root/empty.toml "+args)
-}
-
-// services gives a service the drop-in of release 9c539d0 on all machines, and then disturbs the machine
-// that runs it.
+// services adds a service on all machines, and then disturbs the machine that runs it.
 func services(t *testing.T, all []*Machine) {
 	const ip = "10.77.0.60"
 	before := map[*Machine]string{}
@@ -77,71 +67,33 @@ func services(t *testing.T, all []*Machine) {
 	if state := all[0].must("systemctl", "is-active", "coordinator"); state != "active" || all[0].unitFiles() != before[all[0]] {
 		t.Errorf("after service add failed, the service is %s, with the files %s", state, all[0].unitFiles())
 	}
-	address := " --ip " + ip + "/24"
-	add := func(ttl string) *Machine {
-		for _, m := range all {
-			m.addAsBefore("coordinator --ttl " + ttl + address)
-		}
-		return awaitService(t, all, ip, nil)
+	for _, m := range all {
+		m.asPi("sudo edgeraft service add coordinator --ttl 20s --ip " + ip + "/24")
 	}
 	program := all[0].startContained()
-	keeps := add("20s")
-	keeps.outliveAgent(ip)
-	keeps.must("systemctl", "restart", "coordinator")
-	if now := awaitService(t, all, ip, nil); now != keeps {
-		t.Errorf("the service restarted on %s, and moved to %s", keeps.Name(), now.Name())
-	}
-	address = "" // the option stays
-	if now := add("5s"); now != keeps {
-		t.Errorf("the service got other options, and moved from %s to %s", keeps.Name(), now.Name())
-	}
+	first := awaitService(t, all, ip, nil)
+	first.outliveAgent(ip)
 	under := all[0].unitFiles()
 	if addWrong(); all[0].unitFiles() != under {
 		t.Errorf("after service add failed, the service was under another lock, or none: %s", all[0].unitFiles())
 	}
-	first := awaitService(t, all, ip, nil)
-
-	waits := Without(all, first)[0]
-	waiting := waits.wrapper()
-	waits.must("kill", "-HUP", waiting) // a common ExecReload= command
-
-	// The wrapper and the guard are both stopped. Only the watchdog can end the service.
-	wrapper := first.wrapper()
-	for _, pid := range append(strings.Fields(first.must("pgrep", "--parent", wrapper)), wrapper) {
-		if err := syscall.Kill(first.outside(pid), syscall.SIGSTOP); err != nil {
-			t.Fatal(err)
-		}
-	}
-	lab.Eventually(t, "the watchdog ends the service", settleTime, func() error {
-		if first.wrapper() == wrapper {
-			return errors.New("it has the same process")
+	lab.Eventually(t, "the guard ends the program in a container whose wrapper hangs", settleTime, func() error {
+		if _, err := all[0].try("kill", "-0", program); err == nil {
+			return errors.New("it runs")
 		}
 		return nil
 	})
-	second := awaitService(t, all, ip, nil) // possibly the same machine again
-	if waits.wrapper() != waiting {
-		t.Error("a reload of the service ended it where it waited")
-	}
-	second.Kill()
-	third := awaitService(t, Without(all, second), ip, second)
-	holdsInTurn(t, all)
-	if out, err := all[0].try("kill", "-0", program); err == nil && all[0] != second {
-		t.Errorf("the program in a container runs on while its wrapper hangs %s", out)
-	}
 
-	// The program needs longer to end than TimeoutStopSec, which is TTL/5.
-	third.Write("/home/pi/slow", "")
-	third.must("systemctl", "stop", "coordinator")
-	if _, err := third.try("test", "-e", "/home/pi/slow"); err == nil {
-		t.Error("the program was killed before it had ended")
-	}
-	second.powerOn()
-	convert(t, all, third, ip)
-	third.must("dpkg", "--remove", "edgeraft")
-	if after := third.must("systemctl", "cat", "coordinator"); after+"\n" != "# /etc/systemd/system/coordinator.service\n"+serviceUnit {
+	first.Kill()
+	second := awaitService(t, Without(all, first), ip, first)
+	first.powerOn()
+	awaitService(t, all, ip, nil)
+	holdsInTurn(t, all)
+	second.must("dpkg", "--remove", "edgeraft")
+	if after := second.must("systemctl", "cat", "coordinator"); after+"\n" != "# /etc/systemd/system/coordinator.service\n"+serviceUnit {
 		t.Errorf("after edgeraft was removed, the unit is %s", after)
 	}
-	for _, m := range Without(all, third) {
+	for _, m := range Without(all, second) {
 		m.asPi("sudo edgeraft service remove coordinator")
 		if after := m.unitFiles(); after != before[m] {
 			t.Errorf("on %s there was\n%s\nand after the removal\n%s", m.Name(), before[m], after)
@@ -162,12 +114,6 @@ func (m *Machine) startContained() (program string) {
 	})
 	m.must("kill", "-STOP", m.must("pgrep", "--oldest", "--full", "^edgeraft lock --ttl 5s contained"))
 	return program
-}
-
-// wrapper returns the main process of the service.
-func (m *Machine) wrapper() string {
-	m.T.Helper()
-	return m.must("systemctl", "show", "--value", "--property=MainPID", "coordinator")
 }
 
 // outliveAgent checks that a crashed agent restarts before the program has to stop.
@@ -268,21 +214,4 @@ func awaitService(t *testing.T, on []*Machine, ip string, not *Machine) *Machine
 		return nil
 	})
 	return runs
-}
-
-// convert replaces the drop-ins by supervisors, first on the holder. Until the last one, both kinds share
-// the lock.
-func convert(t *testing.T, all []*Machine, stopped *Machine, ip string) {
-	stopped.must("systemctl", "start", "coordinator")
-	holder := awaitService(t, all, ip, nil)
-	if out := holder.asPi("sudo edgeraft service add coordinator"); !strings.Contains(out, "--ip="+ip+"/24 --ttl=5s --allow-socket") {
-		t.Errorf("the conversion lost options: %s", out)
-	}
-	next := Without(all, awaitService(t, all, ip, nil))[0]
-	holder.must("edgeraft", "service", "move", "coordinator", next.Name())
-	for _, m := range Without(all, holder) {
-		m.asPi("sudo edgeraft service add coordinator")
-	}
-	awaitService(t, all, ip, nil).must("sh", "-c", "! systemctl cat coordinator | grep ' lock '")
-	holdsInTurn(t, all)
 }

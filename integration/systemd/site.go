@@ -84,7 +84,7 @@ func NewCustomSite(t testing.TB, suite, release string, prepare func(*Machine)) 
 	s.Root = lab.CustomDebianRoot(t, suite, "minbase", script, installed...)
 	var deb string
 	if release == "" {
-		deb = BuildPackage(t, "0.0.1")
+		deb = BuildPackage(t, "0.8.1")
 	} else {
 		deb = lab.ReleasePackage(t, release)
 	}

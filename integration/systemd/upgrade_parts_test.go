@@ -1,16 +1,9 @@
 package systemd
 
-import (
-	"github.com/edgeraft/edgeraft/integration/lab"
-)
-
-// stopPartsUnder gives one machine a release, and adds two services there. It stops a container of the service project,
+// stopParts adds two services on one machine. It stops a container of the service project,
 // and the unit of the service lone. The result checks them after the upgrade.
-func (s *Site) stopPartsUnder(release string, m *Machine, project, lone string) (check func()) {
-	m.InstallPackage(lab.ReleasePackage(s.T, release))
-	AwaitMembers(s.T, 3, s.Machines)
+func (s *Site) stopParts(m *Machine, project, lone string) (check func()) {
 	m.Write("/srv/"+project+"/compose.yaml", "services:\n  db"+loneContainer+"  web"+loneContainer)
-	// The unit is alone, because 0.5 keeps no record of one that is stopped beside a running one.
 	unit := lone + "-fan"
 	m.Write("/etc/systemd/system/"+unit+".service", "[Service]\nExecStart=/bin/sh -c 'echo >>/root/%N.starts; exec sleep infinity'\n")
 	m.Says("edgeraft service add " + project + " --compose /srv/" + project + " && edgeraft service add " + lone + " --unit " + unit + " --on-stop wait")

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
 
 // awaitOutput repeats a command until it succeeds, and its output contains want.
@@ -33,22 +32,26 @@ func brokerProcesses(all []*Machine) (found []string) {
 	return found
 }
 
-// Debian's Mosquitto, added by the previous release, runs through a rolling upgrade of the packages. Then
-// it moves with its retained messages: from an old wrapper to a new one, and on to an old one.
+// Debian's Mosquitto has --files under the last release, so the package refuses the upgrade. After the conversion that it
+// names, the broker runs through a rolling upgrade. Then it moves with its retained messages: from an old supervisor to a
+// new one, and on to an old one.
 func TestMosquittoThroughUpgrade(t *testing.T) {
 	t.Parallel()
 	NeedSystemd(t)
 	const ip = "10.77.0.61"
-	root := lab.DebianRoot(t, Oldest, "minbase", slices.Concat(Packages, []string{"mosquitto", "mosquitto-clients"})...)
-	previous := lab.ReleasePackage(t, lab.PreviousRelease)
-	present := BuildPackage(t, "0.0.2")
-	net := lab.New(t, 3)
-	var all []*Machine
+	s := &Site{T: t, Net: lab.New(t, clientDevice)}
+	s.Root = lab.DebianRoot(t, Oldest, "minbase", slices.Concat(Packages, []string{"mosquitto", "mosquitto-clients"})...)
+	released := lab.ReleasePackage(t, lab.LastRelease)
+	present := BuildPackage(t, "0.8.2")
 	for i := range 3 {
-		m := boot(t, net, root, i+1)
-		m.InstallPackage(previous)
+		s.Machines = append(s.Machines, s.NewMachine(i+1))
+	}
+	all := s.Machines
+	s.PowerOn(all...)
+	for _, m := range all {
+		m.InstallPackage(released)
+		m.Put(present, "/root/new.deb")
 		m.Write("/etc/mosquitto/conf.d/lan.conf", "listener 1883\nallow_anonymous true\n")
-		all = append(all, m)
 	}
 	Form(t, all)
 	one, two, three := all[0], all[1], all[2]
@@ -57,65 +60,83 @@ func TestMosquittoThroughUpgrade(t *testing.T) {
 		three.awaitOutput("", "mosquitto_pub", "-h", ip, "-q", "1", "--retain", "-t", topic, "-m", "sent "+topic)
 	}
 	for _, m := range all {
-		m.must("edgeraft", "service", "add", "mosquitto", "--files", "/var/lib/mosquitto", "--ip", ip+"/24", "--ttl", "20s")
-		publish("before")
+		m.Says("edgeraft service add mosquitto --files /var/lib/mosquitto --ip " + ip + "/24 --ttl 20s")
 	}
-	broker := brokerProcesses(all)
-	if len(broker) != 1 || !strings.HasPrefix(broker[0], one.Name()) {
-		t.Fatalf("the brokers are %q, want one on %s", broker, one.Name())
-	}
+	s.Holder("mosquitto")
+	publish("before")
 
-	for _, m := range []*Machine{two, one, three} {
-		m.InstallPackage(present)
-		AwaitMembers(t, 3, all)
-		if st, err := m.Status(); err != nil || st.Version != "0.0.2" {
-			t.Fatalf("%s runs version %q: %v", m.Name(), st.Version, err)
-		}
+	const upgrade = "dpkg --install /root/new.deb"
+	const convert = `edgeraft service add mosquitto --data "/var/lib/mosquitto"`
+	broker := brokerProcesses(all)
+	for _, m := range []*Machine{one, two} {
+		m.refuses(upgrade, convert)
+		m.Says("edgeraft version && dpkg --status edgeraft", "0.7.0", "install ok installed")
 	}
-	publish("after")
+	if now := brokerProcesses(all); !slices.Equal(now, broker) {
+		t.Fatalf("the broker was %q, and is %q after the refusals", broker, now)
+	}
+	for _, m := range all {
+		m.Says(convert)
+	}
+	if holder := s.Holder("mosquitto"); holder != one {
+		t.Fatalf("the broker runs on %s", holder.Name())
+	}
+	s.step("the other obstacles", func() { three.refusesOtherUpgrades(upgrade) })
+
+	broker = brokerProcesses(all)
+	topics := []string{"before"}
+	for _, m := range []*Machine{two, one} {
+		m.Says(upgrade+" && edgeraft version", "0.8.2")
+		AwaitMembers(t, 3, all)
+		publish(m.Name())
+		topics = append(topics, m.Name())
+	}
 	if now := brokerProcesses(all); !slices.Equal(now, broker) {
 		t.Fatalf("the broker was %q, and is %q after the upgrade", broker, now)
 	}
-
-	two.must("systemctl", "restart", "mosquitto") // the old drop-in now starts the new program
-	topics := []string{"before", "after"}
 	for _, to := range []*Machine{two, three} {
-		one.awaitOutput("", "edgeraft", "locks", "move", "mosquitto", to.Name())
-		to.awaitOutput("", "pgrep", "--exact", "mosquitto")
+		s.Holder("mosquitto")
+		one.Says("edgeraft service move mosquitto " + to.Name())
 		for _, topic := range topics {
 			one.awaitOutput("sent "+topic, "mosquitto_sub", "-h", ip, "-t", topic, "-C", "1", "-W", "5")
 		}
 		if now := brokerProcesses(all); len(now) != 1 {
 			t.Fatalf("the brokers are %q", now)
 		}
-		publish(to.Name())
-		topics = append(topics, to.Name())
+		publish("on-" + to.Name())
+		topics = append(topics, "on-"+to.Name())
 	}
 }
 
-// The steps of docs/operate/upgrading.md, with the packages' users and paths. Release 0.1 kept its key in /etc.
-func TestPackageOfFirstRelease(t *testing.T) {
+// refusesOtherUpgrades has a drop-in unit, a lock with --files and an agent of release 0.6 stand in the way, in turn.
+func (m *Machine) refusesOtherUpgrades(upgrade string) {
+	const dropIn = "/etc/systemd/system/pump.service.d/zz-edgeraft-lock.conf"
+	m.Write(dropIn, "[Service]\n")
+	m.refuses(upgrade, "sudo edgeraft service add pump")
+	m.Says("rm " + dropIn)
+
+	m.Says("mkdir /srv/notes && systemd-run --unit notes edgeraft lock --restart --files /srv/notes notes -- sleep infinity")
+	m.Soon("edgeraft locks", "notes")
+	m.refuses(upgrade, "`edgeraft lock` with --files")
+	m.Says("systemctl stop notes")
+
+	const from06 = "dpkg-deb --control /root/new.deb /root/control && /root/control/preinst upgrade 0.6.0~dev2518-1"
+	m.refuses(from06, "stop the whole cluster")
+	m.Says("systemctl stop edgeraft && " + from06 + " && systemctl start edgeraft")
+}
+
+// The steps of docs/reference/older-releases.md, with the package's user and paths. Release 0.1 kept its key in /etc.
+func TestPackageMigratesFirstRelease(t *testing.T) {
 	t.Parallel()
 	NeedSystemd(t)
-	root := debianRoot(t, Oldest)
-	first := lab.ReleasePackage(t, lab.FirstRelease)
-	present := BuildPackage(t, "0.0.2")
-	net := lab.New(t, 2)
-	all := []*Machine{boot(t, net, root, 1), boot(t, net, root, 2)}
-	one, two := all[0], all[1]
-	for _, m := range all {
-		m.InstallPackage(first)
+	m := boot(t, lab.New(t, 1), debianRoot(t, Oldest), 1)
+	for _, device := range []string{"a", "c"} {
+		m.Put("../../internal/agent/testdata/"+lab.FirstRelease+"/cluster-"+device+".tar.gz", "/root/"+device+".tar.gz")
 	}
-	one.must("edgeraft", "init")
-	clustertest.Join(t, two, one.must("cat", "/etc/edgeraft/cluster.key"))
-	AwaitMembers(t, 2, all)
-	one.must("edgeraft", "put", "door", "closed")
-
-	for _, m := range all {
-		m.InstallPackage(present)
-	}
-	one.Put(two.path("/var/lib/edgeraft/log.db.623af0f"), "/root/two.db")
-	one.must("edgeraft", "migrate", "/root/two.db")
-	AwaitMembers(t, 2, all)
-	two.awaitOutput("closed", "edgeraft", "get", "door")
+	m.InstallPackage(BuildPackage(t, "0.8.2"))
+	m.must("sh", "-ec", `systemctl stop edgeraft; cd /var/lib/edgeraft; rm -rf ./*; tar -xzf /root/c.tar.gz; chown -R edgeraft: .
+		mv cluster.key /etc/edgeraft; echo 'cluster = "home"' >/etc/edgeraft/edgeraft.toml; systemctl start edgeraft
+		tar -xzf /root/a.tar.gz -C /root ./log.db`)
+	m.must("edgeraft", "migrate", "/root/log.db")
+	m.awaitOutput("closed", "edgeraft", "get", "door")
 }

@@ -88,6 +88,7 @@ contents:
     dst: /usr/share/doc/edgeraft
     type: tree
 scripts:
+  preinstall: packaging/deb/preinst
   postinstall: packaging/deb/postinst
   preremove: packaging/deb/prerm
   postremove: packaging/deb/postrm
