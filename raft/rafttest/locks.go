@@ -30,7 +30,6 @@ type lockWorld struct {
 	calm        bool                  // no program may be stopped now
 	backups     [][]byte              // of the replicated state
 	programs    int                   // number of started programs
-	oldShare    int                   // of the wrappers of release 9c539d0, in thousandths
 	freezeShare int                   // of the others that freeze their programs
 	fastShare   int                   // of those that also ask for a short lease
 	misjudges   bool                  // each device seems to be off

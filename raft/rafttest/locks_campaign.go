@@ -67,7 +67,7 @@ func newTimedLockWorld(seed uint64, trace int, p profile, config func(*raft.Conf
 	rng := NewRand(seed ^ locksSeed + 1)
 	c := &campaign{rng: rng.Fork(), profile: p, res: Result{Seed: seed}}
 	w := &lockWorld{
-		campaign: c, rng: rng.Fork(), oldShare: 300, freezeShare: 500, fastShare: 500, newest: map[string]raft.Index{}, lostAt: map[string]Time{}, boots: map[*Node]uint64{},
+		campaign: c, rng: rng.Fork(), freezeShare: 500, fastShare: 500, newest: map[string]raft.Index{}, lostAt: map[string]Time{}, boots: map[*Node]uint64{},
 		ttl: raft.Time(Tick) * raft.Time(10+rng.Intn(50)), spread: []Time{Tick / 10, Tick}[rng.Intn(2)],
 	}
 	c.Cluster = New(Options{
@@ -85,9 +85,9 @@ func newTimedLockWorld(seed uint64, trace int, p profile, config func(*raft.Conf
 
 // addWrapper starts a wrapper after a short random time.
 func (w *lockWorld) addWrapper(n *Node, name string) *wrapper {
-	p := &wrapper{w: w, id: len(w.wrappers) + 1, n: n, watchdog: w.rng.Chance(500), old: w.rng.Chance(w.oldShare)}
+	p := &wrapper{w: w, id: len(w.wrappers) + 1, n: n, watchdog: w.rng.Chance(500)}
 	p.held.Name = name
-	p.freezes = !p.old && w.rng.Chance(w.freezeShare)
+	p.freezes = w.rng.Chance(w.freezeShare)
 	if p.freezes && w.rng.Chance(w.fastShare) {
 		p.asksFor = w.shortLease()
 	}

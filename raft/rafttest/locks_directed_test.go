@@ -3,6 +3,7 @@ package rafttest
 import (
 	"testing"
 
+	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -55,16 +56,38 @@ func directed(t *testing.T, voters, ttlTicks int, prepare func(*lockWorld), harm
 
 func asIs(*lockWorld) {}
 
-func allOld(w *lockWorld) { w.oldShare = 1000 }
+// noneFreezes also rules out short leases, so that each renewal counts for a TTL.
+func noneFreezes(w *lockWorld) { w.freezeShare = 0 }
 
-func noneOld(w *lockWorld) { w.oldShare = 0 }
+// renewForever replaces the wrapper with a client of the socket that goes on asking after any silence, and only looks
+// at the answers. While its agent does not restart, the rules of the leader alone must be safe for such a client.
+func (p *wrapper) renewForever() {
+	p.run++
+	p.loop = nil
+	p.ended("the test")
+	held := p.held
+	var renew func()
+	renew = func() {
+		asked := p.clock()
+		answered := func(holds bool) {
+			if holds {
+				p.ownUntil(lock.NewTenure(asked, p.w.ttl).Deadline())
+			}
+		}
+		p.call(func(_ *lockDevice, reply func(func())) {
+			p.w.renew(p, held, func(holds bool) { reply(func() { answered(holds) }) })
+		})
+		p.after(p.n.real(p.w.ttl/lock.RenewalsPerTTL), renew)
+	}
+	renew()
+}
 
 // A leader that is cut off from all other nodes proposes to revoke a lock. The
 // owner renews the lock with the next leader. When the old leader returns, it
 // forwards its proposal to the new one.
 func TestLocksReplacedLeader(t *testing.T) {
-	directed(t, 5, 40, allOld, func(w *lockWorld, owner *wrapper, lead *Node) {
-		owner.patient = true
+	directed(t, 5, 40, noneFreezes, func(w *lockWorld, owner *wrapper, lead *Node) {
+		owner.renewForever()
 		w.Net.Cut(owner.n.Index, lead.Index)
 		w.RunFor(w.ttlTicks() * 3 / 4)
 		w.Net.Isolate(len(w.Nodes), lead.Index)
@@ -171,8 +194,8 @@ func TestLocksDuringUpgrade(t *testing.T) {
 // The owner is silent for a TTL, and is heard again before the release is
 // committed.
 func TestLocksReadDuringRelease(t *testing.T) {
-	directed(t, 5, 40, allOld, func(w *lockWorld, owner *wrapper, lead *Node) {
-		owner.patient = true
+	directed(t, 5, 40, noneFreezes, func(w *lockWorld, owner *wrapper, lead *Node) {
+		owner.renewForever()
 		w.silence(owner, lead)
 		w.Net.Repair()
 		w.RunFor(2 + w.rng.Intn(20))

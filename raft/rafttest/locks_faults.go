@@ -67,7 +67,7 @@ func (w *lockWorld) trouble() {
 }
 
 // planPlainRead mixes reads that renew nothing with the renewals. The campaign's
-// other reads count as renewals, like all reads of release 9c539d0.
+// other reads count as renewals.
 func (w *lockWorld) planPlainRead() {
 	w.during(1+w.rng.Intn(4), func() {
 		w.read(w.rng.Intn(len(w.Nodes)), (*raft.Core).PlainRead)

@@ -3,7 +3,6 @@ package rafttest
 import "testing"
 
 func allFreeze(w *lockWorld) {
-	w.oldShare = 0
 	w.freezeShare = 1000
 	w.fastShare = 0
 }

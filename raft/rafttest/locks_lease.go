@@ -44,8 +44,7 @@ func (l *leaseLoop) String() string { return l.machine.State().String() }
 
 // isLeaving reports whether the program of a wrapper is about to end.
 func (p *wrapper) isLeaving() bool {
-	l, ok := p.loop.(*leaseLoop)
-	return ok && l.machine.State() > shipped.Running
+	return p.loop != nil && p.loop.machine.State() > shipped.Running
 }
 
 func (l *leaseLoop) begin() {
@@ -66,8 +65,10 @@ func (l *leaseLoop) begin() {
 	l.step(begin)
 }
 
+// stop is SIGTERM for the wrapper.
 func (l *leaseLoop) stop() { l.step(shipped.Stop{Cause: errSimulated}) }
 
+// exited says that the program has ended.
 func (l *leaseLoop) exited() { l.step(shipped.Exited{Code: 1}) }
 
 func (l *leaseLoop) lock(token raft.Index) api.Lock {

@@ -17,8 +17,7 @@ type pinState struct {
 
 // reliesOnPin reports whether the wrapper runs without the cluster.
 func (p *wrapper) reliesOnPin() bool {
-	l, ok := p.loop.(*leaseLoop)
-	return ok && l.machine.ReliesOnPin()
+	return p.loop != nil && p.loop.machine.ReliesOnPin()
 }
 
 // planPin lets a person pin and unpin running programs.

@@ -10,7 +10,7 @@ import (
 
 // A revocation that was proposed for an unpinned lock is applied after the pin.
 func TestLocksPinBeforeRevocation(t *testing.T) {
-	directed(t, 3, 40, noneOld, func(w *lockWorld, owner *wrapper, lead *Node) {
+	directed(t, 3, 40, asIs, func(w *lockWorld, owner *wrapper, lead *Node) {
 		owner.pin.wanted = true
 		w.RunUntil(100, owner.reliesOnPin)
 		command, err := lock.Release(lead.Status().Term, owner.held)
@@ -21,7 +21,7 @@ func TestLocksPinBeforeRevocation(t *testing.T) {
 }
 
 func TestLocksPinOutlastsAReboot(t *testing.T) {
-	directed(t, 3, 40, noneOld, func(w *lockWorld, owner *wrapper, _ *Node) {
+	directed(t, 3, 40, asIs, func(w *lockWorld, owner *wrapper, _ *Node) {
 		w.calm = true // no program ends by itself
 		owner.pin.wanted = true
 		w.RunUntil(100, owner.reliesOnPin)
@@ -42,7 +42,7 @@ func TestLocksPinOutlastsAReboot(t *testing.T) {
 
 // The removed device may not know of its removal, and still run the program.
 func TestLocksPinOutlastsARemoval(t *testing.T) {
-	directed(t, 3, 40, noneOld, func(w *lockWorld, owner *wrapper, lead *Node) {
+	directed(t, 3, 40, asIs, func(w *lockWorld, owner *wrapper, lead *Node) {
 		w.calm = true // no program ends by itself
 		owner.pin.wanted = true
 		w.RunUntil(100, owner.reliesOnPin)

@@ -137,7 +137,7 @@ func (p *wrapper) arm(at raft.Time) {
 			return
 		}
 		p.ended("the guard")
-		if p.watchdog || p.old || p.loop == nil {
+		if p.watchdog || p.loop == nil {
 			p.restart() // the watchdog also kills the wrapper
 			return
 		}

@@ -30,7 +30,6 @@ func steadyExactly(t *testing.T, seeds uint64, harm func(w *lockWorld, owner *wr
 		w.ending = true
 		w.calm = true
 		w.ttl = raft.Time(10 * second * Tick)
-		w.oldShare = 0
 		w.freezeShare = 0
 		owner := w.addWrapper(w.Nodes[seed%3], lockNames[0])
 		w.RunFor(10*second + w.rng.Intn(3*second))

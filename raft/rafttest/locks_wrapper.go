@@ -15,7 +15,7 @@ type wrapper struct {
 	w      *lockWorld
 	id     int
 	n      *Node
-	loop   loop
+	loop   *leaseLoop // nil between two processes
 	held   lock.Held
 	run    int  // distinguishes outdated plans
 	paused Time // the process is stopped until this time
@@ -23,13 +23,7 @@ type wrapper struct {
 	// stranded: a clone has replaced the agent. The wrapper and its program remain on
 	// the original, and get no more answers.
 	stranded bool
-	// old: the wrapper is of release 9c539d0.
-	old bool
-	// patient: the old wrapper continues to ask after any silence, like a client of the
-	// socket that only looks at the answers. While its agent does not restart, the
-	// rules of the leader alone must be safe for such a client.
-	patient bool
-	pin     pinState
+	pin      pinState
 
 	// freezes: a person has given --freeze. term is the last one that the guard has got.
 	freezes bool
@@ -50,16 +44,6 @@ type wrapper struct {
 	// manager's watchdog kills the program.
 	watchdog bool
 	killer   int // distinguishes outdated plans of the guard
-}
-
-// loop is the code of a wrapper, from the start of its process to the end.
-type loop interface {
-	fmt.Stringer
-	begin()
-	// stop is SIGTERM for the wrapper.
-	stop()
-	// exited says that the program has ended.
-	exited()
 }
 
 func (p *wrapper) String() string { return fmt.Sprintf("wrapper %d on %v", p.id, p.n) }
@@ -115,9 +99,6 @@ func (p *wrapper) start() {
 		p.stranded = false
 	}
 	p.loop = &leaseLoop{wrapper: p}
-	if p.old {
-		p.loop = &oldLoop{wrapper: p}
-	}
 	p.loop.begin()
 }
 
