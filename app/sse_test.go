@@ -77,7 +77,7 @@ func TestEventIDsAcrossARecover(t *testing.T) {
 		s.call("PUT", "/v1/kv/a", "2")
 		ctx, cancel := context.WithCancel(t.Context())
 		r := httptest.NewRequestWithContext(ctx, "GET", "http://localhost/v1/watch?"+c.query, nil)
-		r.Header = http.Header{"Accept": {sseType}, "Last-Event-Id": {c.lastID}, "User-Agent": {"browser"}}
+		r.Header = http.Header{"Accept": {sseType}, "Last-Event-Id": {c.lastID}}
 		w := flushRecorder{httptest.NewRecorder(), cancel}
 		s.server.ServeHTTP(w, r)
 		if !strings.Contains(w.Body.String(), c.want) {

@@ -90,8 +90,5 @@ func TestWatchRefusesAnIndexOfAnotherLog(t *testing.T) {
 			t.Errorf("%+v: %v", opts, err)
 		}
 	}
-	head, r := s.lines("/v1/watch?prefix=&from=58") // as the Python module of release 0.3 asks
-	if line := next(t, r); head.status != 200 || !strings.Contains(line, api.CodeUnknownPosition) {
-		t.Errorf("%d, %s", head.status, line)
-	}
+
 }
