@@ -85,7 +85,7 @@ func TestPythonOutcomes(t *testing.T) {
 	}
 }
 
-// Both modules work on one object, with the agents of the last release and after their upgrade.
+// Both modules work on one object, before, during and after a rolling upgrade from the last release.
 func TestPythonModuleOfTheLastRelease(t *testing.T) {
 	t.Parallel()
 	needPython(t)
@@ -102,8 +102,8 @@ func TestPythonModuleOfTheLastRelease(t *testing.T) {
 	takeTurns()
 	for _, a := range c.Agents {
 		a.Upgrade()
+		takeTurns()
 	}
-	takeTurns()
 	if o, err := c.Agents[0].Client.Object(t.Context(), "bank"); err != nil || len(o.Differing)+len(o.Stopped)+len(o.Unsure) > 0 {
 		t.Errorf("%+v, %v", o, err)
 	}
