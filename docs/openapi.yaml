@@ -1141,7 +1141,7 @@ components:
         - 403: `forbidden`
         - 404: `not_found`
         - 409: `compare_failed`, `conflict`, `job_lost`, `key_forgotten`, `key_reused`, `lock_held`, `lock_lost`, `lock_pinned`
-        - 409: `old_member`, `ran_lately`, `state_differs`, `unknown_position`, `upgrade_needed`, `wrong_version`
+        - 409: `ran_lately`, `state_differs`, `unknown_position`, `upgrade_needed`, `wrong_version`
         - 410: `compacted`
         - 413: `too_large`
         - 429: `too_many_keys`, `too_many_requests`
@@ -1589,7 +1589,7 @@ components:
         units: {type: array, items: {type: string}, description: "Its systemd units, in the order of their start."}
         compose: {type: string, description: The path of its Compose file.}
         compose_sum: {type: string, description: The checksum of that file and of its override file.}
-        files: {type: array, items: {type: string}, description: The folders of `--files`.}
+        files: {type: array, items: {type: string}, description: "The folders of the removed option `--files`. No device runs a service that still has one."}
         data: {type: array, items: {type: string}, description: The folders of `--data`.}
         exclude: {type: array, items: {type: string}, description: The patterns of `--exclude`.}
         check: {type: string, description: The health check.}

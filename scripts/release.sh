@@ -1,11 +1,11 @@
 #!/bin/sh
 # Makes all files of a release in dist/ ($DIST):
 #
-#   SIGNING_KEY='name or fingerprint' scripts/release.sh 0.7.0
+#   SIGNING_KEY='name or fingerprint' scripts/release.sh 0.8.0
 #
-#   edgeraft_0.7.0_linux_TARGET.tar.gz   program, pages and systemd unit, for each target of cross-build.sh
+#   edgeraft_0.8.0_linux_TARGET.tar.gz   program, pages and systemd unit, for each target of cross-build.sh
 #   *.deb, *.whl                         the packages of package.sh
-#   edgeraft_0.7.0_image.tar             the container image for amd64, arm64 and ARMv6, as an OCI layout
+#   edgeraft_0.8.0_image.tar             the container image for amd64, arm64 and ARMv6, as an OCI layout
 #   release-notes.md                     the section of CHANGELOG.md
 #   SHA256SUMS                           the checksums of the archives, the packages and the image
 #
@@ -21,7 +21,7 @@ cd "$(dirname "$0")/.."
 . scripts/signing.sh
 
 if [ $# -ne 1 ]; then
-	echo "usage: scripts/release.sh VERSION, such as 0.7.0" >&2
+	echo "usage: scripts/release.sh VERSION, such as 0.8.0" >&2
 	exit 2
 fi
 VERSION=$1

@@ -23,7 +23,7 @@
 //
 // The leader revokes the locks of a device that was silent for a whole TTL (Lessor). Each read of
 // the device ends its silence, unless the device marks it as plain. It does so only while no renewal
-// waits for an answer, and agents of release 9c539d0 never do. Below, "read" means one without the
+// waits for an answer. Below, "read" means one without the
 // mark. While a release is under way, the leader drops the reads of the
 // owner. It counts by its monotonic clock. A new leader does not know when its predecessor heard
 // the owner. It counts from a time after which no earlier leader confirmed a read

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
@@ -53,16 +52,6 @@ func (a *App) list() (all []Object) {
 		all = append(all, *a.objects[name])
 	}
 	return all
-}
-
-// Limit returns how many objects the cluster may have at its level.
-func (a *App) Limit() int { return limitAt(a.keys.LockLevel()) }
-
-func limitAt(level int) int {
-	if level < lock.LevelBatches {
-		return MaxObjects
-	}
-	return MaxObjects + fair.Objects.Reserve
 }
 
 // Due returns the time of the inner App.

@@ -113,6 +113,6 @@
 //
 // # Format
 //
-// Commands (command.go) and snapshots (snapshot.go) begin with the byte 17, and need lock.LevelObjects.
+// Commands (command.go) and snapshots (snapshot.go) begin with the byte 17.
 // A state without objects adds nothing to a snapshot. All limits are constants of the format.
 package object

@@ -30,9 +30,6 @@ func TestLines(t *testing.T) {
 		"no input":         {put, "", nil, nil, 0, "0\n"},
 		"a full queue":     {"queue put --lines q", "a\nb\n", []string{refusalOf("queue_full"), ok}, []string{"a b", "a b"}, 0, "2\n"},
 		"a full outbox":    {put + " --timeout 1s", "a\n", []string{refusalOf("outbox_full")}, []string{"a"}, 1, "0 lines are committed or in the outbox"},
-		"an older cluster": {
-			"propose --lines", "a\nb\n", []string{refusalOf("upgrade_needed"), ok, ok}, []string{"a b", "a", "b"}, 0, "one by one",
-		},
 		"a line beyond the agent's limit": {
 			"propose --lines", "a\nb\n\nlong\nd\n", []string{refusalOf("too_large"), ok, refusalOf("too_large"), refusalOf("too_large")},
 			[]string{"a b long d", "a b", "long d", "long"}, 1, "send line 4: no (too_large)\nedgeraft propose: the first 3 lines are committed\n",

@@ -136,11 +136,8 @@ async function begin(path, attempt, session, signal) {
     } while (session.isLost());
     return true;
   } catch (error) {
-    if (error.code === 'not_found') return true; // an agent of release 0.5
     if (error.code === 'job_lost') return false;
-    await post(`${path}/return`, { ...attempt, started: false })
-      .catch((refusal) => refusal.code === 'bad_request' && post(`${path}/return`, attempt)) // release 0.5 again
-      .catch(() => {}); // or the end of the session brings it back
+    await post(`${path}/return`, { ...attempt, started: false }).catch(() => {}); // or the end of the session brings it back
     throw error;
   }
 }

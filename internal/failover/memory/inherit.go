@@ -41,19 +41,6 @@ func (f *File) formerFiles() []string {
 	})
 }
 
-// formerlyHeld is for a supervisor that has not restarted since the upgrade.
-func (f *File) formerlyHeld() []string {
-	wait, err := read[formerWait](f, waitName)
-	if err != nil || wait.Over {
-		return strings.Fields(wait.Stopped)
-	}
-	accepted, _ := f.Root.LoadAccepted(f.Name) // without it, no supervisor runs
-	if accepted.Spec.Compose != "" {
-		return append(accepted.Spec.Units, "its containers")
-	}
-	return accepted.Spec.Units
-}
-
 // Inherit makes a memory from the files of an earlier release. Those name no start, so the present ones count as known.
 // turn and order are the token and the Restarts of the last run here.
 func (f *File) Inherit(facts reconcile.Facts, turn, order uint64) reconcile.Memory {

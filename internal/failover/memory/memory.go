@@ -116,10 +116,11 @@ func (f *File) LastRequest() (string, error) {
 // Held returns the parts of a service that wait for a person on this device.
 func Held(root failover.Root, name string) []string {
 	f := &File{Root: root, Name: name}
-	if m, err := f.Load(); err == nil {
-		return m.Held()
+	m, err := f.Load()
+	if err != nil {
+		return nil
 	}
-	return f.formerlyHeld()
+	return m.Held()
 }
 
 // AllHeld is Held for all services of this device.

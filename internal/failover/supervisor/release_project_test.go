@@ -82,9 +82,6 @@ func expectStoppedApp(t *testing.T, root failover.Root, spec service.Spec) {
 	if got := shop.Parts(); !slices.Equal(got, []string{"app", "db", "seed"}) {
 		t.Errorf("the parts are %q", got)
 	}
-	if got := memory.Held(root, "shop"); !slices.Equal(got, []string{"app"}) {
-		t.Errorf("before the supervisor restarts, %q are held", got)
-	}
 	f := reconcile.Facts{HasData: true}
 	for _, name := range shop.Parts() {
 		f.Parts = append(f.Parts, reconcile.Part{Key: name, Name: name, State: reconcile.Stopped, Container: name, Start: "1"})

@@ -12,7 +12,7 @@ import (
 // The reasons of the faults.
 var (
 	DockerOff     = api.ServiceWarning{Cause: api.CauseDockerOff, Text: "dockerd does not answer (EOF); see: systemctl status docker"}
-	OldSupervisor = api.ServiceWarning{Cause: api.CauseOldSupervisor, Text: "its supervisor is of an earlier release, and ignores newer options"}
+	OldSupervisor = api.ServiceWarning{Cause: api.CauseOldSupervisor, Text: "its supervisor goes by the rules from before the upgrade"}
 	Unfreezable   = api.ServiceWarning{Cause: api.CauseUnfreezable, Text: "--freeze has no effect: the kernel is too old"}
 	Stopped       = api.ServiceWarning{Cause: api.CauseAwaitsPerson, Text: "it was stopped, and waits for `systemctl start`"}
 	Crash         = api.ServiceWarning{Text: "the program ended with exit code 1"}
