@@ -133,8 +133,7 @@ const (
 	Promote    ChangeKind = 2 // learner to voter
 	Demote     ChangeKind = 3 // voter to learner; the leader may promote it again
 	Remove     ChangeKind = 4
-	// Rename must not be requested while a member runs release 0.5 or older, which cannot read the request.
-	Rename ChangeKind = 5
+	Rename     ChangeKind = 5
 )
 
 // Change is a requested change of one member.

@@ -73,7 +73,7 @@ func (c *Core) tickReads() {
 
 // readRepeatTicks returns the time between two requests for the same read. A read
 // needs four messages, so a lossy network fails every other attempt. Leases must
-// survive that also where awaited messages are not repeated, as by release 0.5.
+// survive that also where awaited messages are not repeated.
 func (c *Core) readRepeatTicks() int {
 	if c.leader == "" {
 		return c.cfg.HeartbeatTicks

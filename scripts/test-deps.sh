@@ -5,7 +5,7 @@
 # (integration/systemd), zsh and fish (their completion), python3, nodejs and jq (the
 # examples in docs), FastAPI, gunicorn and uvicorn (the bank on the web),
 # mosquitto, mosquitto-clients and ejabberd (MQTT; their services are stopped again), e2fsprogs and
-# util-linux (doctor), btrfs-progs (boltlog), sqlite3 (internal/failover/data/filesync), prometheus (metrics; its service is
+# util-linux (doctor), btrfs-progs (boltlog), sqlite3 (internal/failover/data), prometheus (metrics; its service is
 # stopped again), chromium and zbar-tools (the web page), podman, runc and skopeo (the container image),
 # qemu-system-arm, kmod, cpio and xz-utils (integration/guest), gnupg, apt-utils and twine (the files of a release),
 # dnsmasq-base (copies of a card), wireguard-go and wireguard-tools (a cluster over a VPN), and the linters of lint.sh.

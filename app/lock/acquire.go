@@ -41,7 +41,7 @@ const (
 type Request struct {
 	Name string
 	TTL  raft.Time // 0: the default
-	// Lease asks for a Lock.Lease. The lock gets none below LevelLeases, or if its TTL is no longer.
+	// Lease asks for a Lock.Lease. The lock gets none if its TTL is no longer.
 	Lease    raft.Time
 	Address  string // floating address that moves with the lock; only displayed
 	Wait     time.Duration

@@ -125,8 +125,7 @@ func AcquireData(name string, device raft.NodeID, ttl raft.Time, id string, star
 }
 
 // ChangeData replaces the Data that has the Revision of next. The owner founds it and changes its set. With
-// the token 0, a device makes itself the whole set under a new ID. An empty ID deletes the Data. It needs
-// LevelServices.
+// the token 0, a device makes itself the whole set under a new ID. An empty ID deletes the Data.
 func (a *Agent) ChangeData(ctx context.Context, held Held, next Data) error {
 	if err := a.propose(ctx, record{Kind: kindData, Name: held.Name, Token: held.Token, Device: a.self, Data: &next}); err != nil {
 		return fmt.Errorf("change the current copies of %s: %w", held.Name, err)

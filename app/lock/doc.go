@@ -86,8 +86,7 @@
 // A wrapper may ask for a Lease that is shorter than the TTL. It promises to freeze or end its program within
 // 80 % of the Lease after each renewal. The leader may then revoke the lock after a silence of that length, and
 // points 1 to 4 hold with the Lease in place of the TTL. It does so only if the owner seems to be off
-// (Lessor.Gone). The owner's agent goes by the TTL in all cases. An agent of a lower level would not tell the
-// wrapper of the Lease, so a lock gets one only from LevelLeases on.
+// (Lessor.Gone). The owner's agent goes by the TTL in all cases.
 //
 // # Sessions
 //

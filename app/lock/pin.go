@@ -12,7 +12,7 @@ import (
 // ErrPinned means that the lock stays with its owner until it is unpinned.
 var ErrPinned = errors.New("the lock is pinned")
 
-// Pin encodes the command with which the owner pins its lock. It needs LevelServices.
+// Pin encodes the command with which the owner pins its lock.
 func Pin(held Held, owner raft.NodeID, start Start) ([]byte, error) {
 	return encode(pinRecord(held, owner, start))
 }

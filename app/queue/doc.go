@@ -93,9 +93,7 @@
 // # Levels
 //
 // All limits and pauses are constants of the format, because every release must compute the same state from a log.
-// Commands need lock.LevelQueues. The rules on order, blame and times come with lock.LevelWorkers. Below that level, a
-// worker gets the oldest waiting job, and every Fail and every end of a lock counts against the job. lock.LevelBatches
-// brings batches and 16 further queues. Below it, every Retry lifts deadlines.
+// levels.go has the level that each command needs, and the rules of the earlier levels.
 //
 // # The code around this package
 //

@@ -47,5 +47,5 @@
 //	data/intake     the checks and owners of `data import`
 //	data/filesync   copies the small folders of `sync` through Raft
 //
-// The packages in compat read and run what only earlier releases made.
+// Package compat/undochain converts the saved states that earlier releases have stored.
 package failover

@@ -34,7 +34,7 @@ type Object struct {
 	Cure string `json:"-"`
 }
 
-// Object returns the counterpart of another device's object. A profile of release 0.5 has none.
+// Object returns the counterpart of another device's object. A profile that release 0.5 has stored has none.
 func (p Profile) Object(like Object) (Object, bool) {
 	for _, part := range p.Parts {
 		for _, o := range part.Objects {

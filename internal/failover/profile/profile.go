@@ -13,7 +13,7 @@ import (
 // names never change.
 type Profile struct {
 	Parts []Part `json:"parts"`
-	// Jobs has the enabled jobs that depend on the service. It is nil if they are unknown, as in release 0.5.
+	// Jobs has the enabled jobs that depend on the service. It is nil if they are unknown, as in a file of release 0.5.
 	Jobs []string `json:"jobs,omitzero"`
 }
 
