@@ -132,3 +132,27 @@ func TestFilesOfAnOldBackupAreExported(t *testing.T) {
 		}
 	}
 }
+
+// The first device has the files of an earlier run, and the second one has run the program last.
+func TestOldFilesDoNotBecomeData(t *testing.T) {
+	t.Parallel()
+	c := harness.NewFolders(t, 2)
+	stale, last := c.Agents[0], c.Agents[1]
+	for _, a := range c.Agents {
+		a.Release = lab.ReleaseBinary(t, lab.LastRelease)
+		a.Must("lock", "--files", c.Dirs[a], "notes", "--", "sh", "-c", `echo "$1" >"$0/list"`, c.Dirs[a], a.Name())
+		a.Release = ""
+	}
+	c.Args = func(a *harness.Agent) []string {
+		return []string{"lock", "--restart", "--data", c.Dirs[a], "notes", "--", "sleep", "1000"}
+	}
+	runSync(c, stale)
+	lab.Eventually(t, "the device names the last holder", time.Minute*harness.Slowness, func() error {
+		return harness.Lacking(c.Proc[stale].Log(), fmt.Sprintf("%q ran it last", last.Name()))
+	})
+	runSync(c, last)
+	awaitHolder(c, "notes", 0, stale, last)
+	lab.Eventually(t, "both devices have the newest files", time.Minute*harness.Slowness, func() error {
+		return harness.Lacking(folderContent(c, stale, false)["list"], last.Name())
+	})
+}

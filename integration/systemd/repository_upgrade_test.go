@@ -70,12 +70,18 @@ func TestUpgradeOfAllAtOnce(t *testing.T) {
 	s.OnAll("set -e\n" + s.block("operate/upgrading.md", "Upgrade automatically") + "\napt update")
 	s.upgradeAtOnce(holder, "0.8.2", "unattended-upgrade --verbose")
 
+	const note = "An earlier release still supervises ledger"
+	for _, m := range s.Machines {
+		m.Soon("edgeraft status", note)
+		m.Says("edgeraft status", "sudo systemctl restart edgeraft-service@ledger.service", "on "+holder.Name())
+	}
 	if history := holder.Says("edgeraft history --json"); strings.Contains(history, api.OutageNoHolder) {
 		t.Errorf("the history says that something was down:\n%s", history)
 	}
 	s.checkLedger(holder)
 	holder.Says("systemctl restart edgeraft-service@ledger")
 	s.Holder(ledger.Name)
+	holder.Soon("! edgeraft status | grep '"+note+"'", "")
 	s.OnAll("! cat /var/lib/edgeraft/alarms")
 }
 

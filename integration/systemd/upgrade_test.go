@@ -117,7 +117,7 @@ func (m *Machine) refusesOtherUpgrades(upgrade string) {
 
 	m.Says("mkdir /srv/notes && systemd-run --unit notes edgeraft lock --restart --files /srv/notes notes -- sleep infinity")
 	m.Soon("edgeraft locks", "notes")
-	m.refuses(upgrade, "`edgeraft lock` with --files")
+	m.refuses(upgrade, "edgeraft lock --restart --files /srv/notes notes")
 	m.Says("systemctl stop notes")
 
 	const from06 = "dpkg-deb --control /root/new.deb /root/control && /root/control/preinst upgrade 0.6.0~dev2518-1"

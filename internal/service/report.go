@@ -10,7 +10,7 @@ import (
 
 // SupervisorGeneration grows with each release whose supervisor follows options or avoids faults that the one
 // before does not.
-const SupervisorGeneration = 3
+const SupervisorGeneration = 4
 
 // Limits of a report, which all devices receive.
 const (

@@ -181,6 +181,7 @@ func Flags(s Spec) (flags []string) {
 		flag("compose", s.Compose)
 	}
 	flag("check", s.Check)
+	flag("files", s.Files...)
 	flag("data", s.Data...)
 	flag("exclude", s.Exclude...)
 	if s.MaxLossMS != 0 {

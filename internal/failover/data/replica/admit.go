@@ -10,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/failover/data/takeover"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // notReady returns the reason why this device must not take the lock.
@@ -25,10 +26,28 @@ func (v view) notReady() error {
 		return fmt.Errorf("it waits for the cluster: %w", v.setError)
 	case v.set == nil:
 		return errors.New("it waits for the cluster")
+	case v.noFounder != nil:
+		return v.noFounder
 	case v.set.ID == "" && v.copy.ID != "" && !v.copy.Whole && v.filled:
 		return takeover.ErrNoCopy // the rest of an earlier set must not found a new one
 	}
 	return takeover.Admit(*v.set, v.copy)
+}
+
+// foundingRefusal asks until the cluster answers, because a passing error would keep the device out until the set changes.
+func (r *Replica) foundingRefusal(ctx context.Context, set api.DataSet) error {
+	if set.ID != "" || r.RefuseFounding == nil {
+		return nil
+	}
+	for {
+		refusal, err := r.RefuseFounding(ctx)
+		if err == nil {
+			return refusal
+		}
+		if !clock.Sleep(ctx, retryPause) {
+			return err
+		}
+	}
 }
 
 // Admit waits until this device may take the lock, and returns the ID of its data.

@@ -3,6 +3,7 @@ package filesync
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,7 +11,7 @@ import (
 )
 
 // storeCopyOfLock stores a folder with one file, in the form of --files.
-func storeCopyOfLock(t *testing.T, cluster *fake, format int) {
+func storeCopyOfLock(t *testing.T, cluster *fake, name string, format int) {
 	t.Helper()
 	chunks := map[string][]byte{}
 	files := tree{
@@ -22,14 +23,14 @@ func storeCopyOfLock(t *testing.T, cluster *fake, format int) {
 		t.Fatal(err)
 	}
 	v := version{Format: format, ID: "1", Device: "attic", Dir: "/srv/zigbee", Tree: addChunks(chunks, encoded)}
-	if _, err := newStore(cluster, kindLock, "zigbee").write(t.Context(), head{version: v, tree: files}, chunks); err != nil {
+	if _, err := newStore(cluster, kindLock, name).write(t.Context(), head{version: v, tree: files}, chunks); err != nil {
 		t.Fatal(err)
 	}
 }
 
 func TestExportOfAnIncompleteCopyFailsAfterWritingIt(t *testing.T) {
 	cluster := newFake()
-	storeCopyOfLock(t, cluster, formatIncomplete)
+	storeCopyOfLock(t, cluster, "zigbee", formatIncomplete)
 	dir := t.TempDir()
 	err := Export(t.Context(), cluster, "zigbee", dir, t.Logf)
 	if err == nil || !strings.Contains(err.Error(), `only the device "attic" has them, in "/srv/zigbee"`) {
@@ -42,7 +43,7 @@ func TestExportOfAnIncompleteCopyFailsAfterWritingIt(t *testing.T) {
 
 func TestExportOverwritesNothing(t *testing.T) {
 	cluster := newFake()
-	storeCopyOfLock(t, cluster, format)
+	storeCopyOfLock(t, cluster, "zigbee", format)
 	dir := t.TempDir()
 	mine := filepath.Join(dir, "sub")
 	if err := os.WriteFile(mine, []byte("mine"), 0o600); err != nil {
@@ -63,5 +64,20 @@ func TestExportOfAnUnknownNameMakesNoFolder(t *testing.T) {
 	}
 	if _, err := os.Stat(dir); err == nil {
 		t.Error("the folder was made")
+	}
+}
+
+func TestExportNamesTheOtherFoldersOfItsLock(t *testing.T) {
+	cluster := newFake()
+	for _, name := range []string{"zigbee", "zigbee:/srv/more", "zigbee2"} {
+		storeCopyOfLock(t, cluster, name, format)
+	}
+	var notes strings.Builder
+	log := func(format string, args ...any) { fmt.Fprintf(&notes, format+"\n", args...) }
+	if err := Export(t.Context(), cluster, "zigbee", t.TempDir(), log); err != nil {
+		t.Fatal(err)
+	}
+	if got := notes.String(); !strings.Contains(got, `under the name "zigbee:/srv/more"`) || strings.Contains(got, "zigbee2") {
+		t.Errorf("the notes are %q", got)
 	}
 }

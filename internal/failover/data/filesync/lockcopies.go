@@ -1,14 +1,18 @@
 package filesync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
+	"net/url"
 	"os"
 	"slices"
+	"strings"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 )
 
@@ -21,6 +25,41 @@ const (
 
 var errNoCopyOfLock = errors.New("the cluster has no copy of --files with this name; `edgeraft files` lists those with the kind lock")
 
+// copiesOf returns the copies of a lock. The first folder has the name of the lock, and each further one LOCK:PATH.
+func copiesOf(ctx context.Context, c Cluster, lock string) ([]Kept, error) {
+	all, err := list(ctx, c, keyPrefix+kindLock+"/"+url.PathEscape(lock))
+	return slices.DeleteFunc(all, func(k Kept) bool { return lockOf(k.Name) != lock }), err
+}
+
+func lockOf(copyName string) string {
+	lock, _, _ := strings.Cut(copyName, ":")
+	return lock
+}
+
+// RefuseOldFolders returns a refusal if another device has held a lock last under --files. The folders of this device
+// are then old, and must not become the first version of --data.
+func RefuseOldFolders(ctx context.Context, c Cluster, lock string) (refusal, err error) {
+	copies, err := copiesOf(ctx, c, lock)
+	if err != nil || len(copies) == 0 {
+		return nil, err
+	}
+	self, err := selfIn(ctx, c)
+	last := slices.MaxFunc(copies, func(a, b Kept) int { return cmp.Compare(a.Token, b.Token) })
+	if err != nil || last.savedBy(self) {
+		return nil, err
+	}
+	return fmt.Errorf("%q ran it last with --files, and has its newest files, so give it --data there first. If that device is lost, "+
+		"fill the folders here by `edgeraft files export`, and remove each copy by `edgeraft files remove`", last.Device), nil
+}
+
+// savedBy goes by the name only if the copy has no ID.
+func (k Kept) savedBy(m api.Member) bool {
+	if k.member != "" {
+		return k.member == m.ID
+	}
+	return k.Device != "" && k.Device == m.Name
+}
+
 // Export writes a copy of --files into a folder that is empty or missing. It writes an incomplete copy too, and then
 // returns an error that names the device with the rest.
 func Export(ctx context.Context, c Cluster, name, dir string, log func(format string, args ...any)) error {
@@ -32,6 +71,10 @@ func Export(ctx context.Context, c Cluster, name, dir string, log func(format st
 	if h.index == 0 {
 		return fmt.Errorf("%s: %w", name, errNoCopyOfLock)
 	}
+	siblings, err := copiesOf(ctx, c, lockOf(name))
+	if err != nil {
+		return err
+	}
 	root, err := openEmpty(dir)
 	if err != nil {
 		return err
@@ -39,7 +82,7 @@ func Export(ctx context.Context, c Cluster, name, dir string, log func(format st
 	defer root.Close()
 	placer, err := newPlacer(root, &scan{})
 	if err != nil {
-		return err
+		return fmt.Errorf("write into %s: %w", dir, err)
 	}
 	_, err = placer.place(merge(base{}, tree{}, h.tree, nil), func(e entry) ([]byte, error) { return s.content(ctx, e) })
 	if err := errors.Join(err, root.RemoveAll(ownDir)); err != nil {
@@ -47,6 +90,11 @@ func Export(ctx context.Context, c Cluster, name, dir string, log func(format st
 	}
 	for _, who := range slices.Sorted(maps.Keys(placer.unknown)) {
 		log("this device has no %s, so those files belong to the owner of the folder", who)
+	}
+	for _, other := range siblings {
+		if other.Name != name {
+			log("this was the folder %q; the same lock also has %q, which needs an export of its own under the name %q", h.Dir, other.Dir, other.Name)
+		}
 	}
 	if h.Format == formatIncomplete {
 		return fmt.Errorf("the files are written, but some are old or missing, because the cluster never got them; only the device %q has them, in %q", h.Device, h.Dir)
