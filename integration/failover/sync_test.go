@@ -133,11 +133,9 @@ func TestFilesOfAnOldBackupAreExported(t *testing.T) {
 	}
 }
 
-// The first device has the files of an earlier run, and the second one has run the program last.
-func TestOldFilesDoNotBecomeData(t *testing.T) {
-	t.Parallel()
-	c := harness.NewFolders(t, 2)
-	stale, last := c.Agents[0], c.Agents[1]
+// foldersAfterFiles has run a program under --files of the last release on each device in turn. Its file names the device.
+func foldersAfterFiles(t *testing.T, devices int) *harness.Folders {
+	c := harness.NewFolders(t, devices)
 	for _, a := range c.Agents {
 		a.Release = lab.ReleaseBinary(t, lab.LastRelease)
 		a.Must("lock", "--files", c.Dirs[a], "notes", "--", "sh", "-c", `echo "$1" >"$0/list"`, c.Dirs[a], a.Name())
@@ -146,13 +144,44 @@ func TestOldFilesDoNotBecomeData(t *testing.T) {
 	c.Args = func(a *harness.Agent) []string {
 		return []string{"lock", "--restart", "--data", c.Dirs[a], "notes", "--", "sleep", "1000"}
 	}
-	runSync(c, stale)
-	lab.Eventually(t, "the device names the last holder", time.Minute*harness.Slowness, func() error {
-		return harness.Lacking(c.Proc[stale].Log(), fmt.Sprintf("%q ran it last", last.Name()))
-	})
+	return c
+}
+
+func runRefused(c *harness.Folders, a *harness.Agent, reason string) {
+	runSync(c, a)
+	lab.Eventually(c.T, a.Name()+" refuses to begin", time.Minute*harness.Slowness, func() error { return harness.Lacking(c.Proc[a].Log(), reason) })
+}
+
+func awaitListOf(c *harness.Folders, author *harness.Agent, on ...*harness.Agent) {
+	awaitHolder(c, "notes", 0, on...)
+	for _, a := range on {
+		lab.Eventually(c.T, a.Name()+" has the newest files", time.Minute*harness.Slowness, func() error {
+			return harness.Lacking(folderContent(c, a, false)["list"], author.Name())
+		})
+	}
+}
+
+func TestOldFilesDoNotBecomeData(t *testing.T) {
+	t.Parallel()
+	c := foldersAfterFiles(t, 2)
+	stale, last := c.Agents[0], c.Agents[1]
+	runRefused(c, stale, fmt.Sprintf("%q ran it last", last.Name()))
 	runSync(c, last)
-	awaitHolder(c, "notes", 0, stale, last)
-	lab.Eventually(t, "both devices have the newest files", time.Minute*harness.Slowness, func() error {
-		return harness.Lacking(folderContent(c, stale, false)["list"], last.Name())
-	})
+	awaitListOf(c, last, stale, last)
+}
+
+// The steps of docs/reference/older-releases.md, while a device with old files waits to begin.
+func TestExportedFilesBecomeData(t *testing.T) {
+	t.Parallel()
+	c := foldersAfterFiles(t, 3)
+	stale, chosen, lost := c.Agents[0], c.Agents[1], c.Agents[2]
+	lost.Proc.Kill()
+	c.AwaitLeader(c.Others(lost))
+	chosen.AwaitCLI("members", "remove", lost.Name())
+	runRefused(c, stale, "has left the cluster")
+	c.Dirs[chosen] = filepath.Join(t.TempDir(), "exported")
+	chosen.Must("files", "export", "notes", c.Dirs[chosen])
+	runRefused(c, chosen, "edgeraft data use notes DEVICE")
+	chosen.Must("data", "use", "--yes", "notes", chosen.Name())
+	awaitListOf(c, lost, stale, chosen)
 }

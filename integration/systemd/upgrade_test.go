@@ -140,3 +140,30 @@ func TestPackageMigratesFirstRelease(t *testing.T) {
 	m.must("edgeraft", "migrate", "/root/log.db")
 	m.awaitOutput("closed", "edgeraft", "get", "door")
 }
+
+// Without the package, nothing refuses the upgrade. The service with --files then runs on, and only its holder can convert it.
+func TestFilesAreConvertedAfterAnUpgrade(t *testing.T) {
+	t.Parallel()
+	s := NewCustomSite(t, Oldest, lab.LastRelease, func(*Machine) {})
+	stale, holder := s.Machines[0], s.Machines[1]
+	pair := s.Machines[:2]
+	present := BuildPackage(t, "0.8.2")
+	for _, m := range pair {
+		m.Write("/etc/systemd/system/notes.service", "[Service]\nExecStart=/bin/sh -c 'echo %H >>/srv/notes/runs; exec sleep infinity'\n")
+		m.Says("mkdir /srv/notes && edgeraft service add notes --files /srv/notes")
+		m.Put(present, "/root/new.deb")
+	}
+	s.Holder("notes", pair...)
+	stale.Says("edgeraft service move notes " + holder.Name())
+	s.On(pair, "dpkg-deb -x /root/new.deb /root/new && install /root/new/usr/bin/edgeraft /usr/bin && systemctl restart edgeraft")
+	const convert = "edgeraft service add notes --data /srv/notes --on-stop wait"
+	stale.Soon("edgeraft status --json; true", convert)
+
+	stale.Says("systemctl restart edgeraft-service@notes")
+	stale.Soon("edgeraft service status notes; true", "the option --files no longer exists")
+	stale.refuses(convert, `"`+holder.Name()+`" ran it last`)
+	holder.Says(convert)
+	stale.Says(convert)
+	s.Holder("notes", pair...)
+	stale.Soon("cat /srv/notes/runs", stale.Name()+"\n"+holder.Name()+"\n"+holder.Name())
+}

@@ -90,7 +90,7 @@ func TestInvalidData(t *testing.T) {
 
 func TestDefinitionWithFilesIsRefusedWithItsCure(t *testing.T) {
 	err := RefuseFiles(Spec{Name: "wiki", Files: []string{"/srv/a", "/srv/my files"}})
-	if want := "sudo edgeraft service add wiki --data /srv/a --data '/srv/my files'"; err == nil || !strings.HasSuffix(err.Error(), want) {
+	if want := "sudo edgeraft service add wiki --data /srv/a --data '/srv/my files' --on-stop wait"; err == nil || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("%v, want %s", err, want)
 	}
 	if err := RefuseFiles(Spec{Name: "wiki", Data: []string{"/srv/a"}}); err != nil {

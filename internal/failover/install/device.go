@@ -6,6 +6,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/control"
+	"github.com/edgeraft/edgeraft/internal/failover/data/filesync"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 	"github.com/edgeraft/edgeraft/internal/failover/systemd"
 	"github.com/edgeraft/edgeraft/internal/grants"
@@ -50,6 +51,7 @@ func (d *Device) changes() failover.ChangeLock {
 type Agent interface {
 	control.Agent
 	replica.Agent
+	filesync.Cluster
 	DeleteService(ctx context.Context, name string) error
 	ForgetData(ctx context.Context, name string) error
 	Socket() string

@@ -36,20 +36,36 @@ func lockOf(copyName string) string {
 	return lock
 }
 
-// RefuseOldFolders returns a refusal if another device has held a lock last under --files. The folders of this device
-// are then old, and must not become the first version of --data.
+// OldFoldersError means that another device has held a lock last under --files. The folders of this device are then
+// old, and only a person may make them the first version of --data.
+type OldFoldersError struct {
+	Lock, Holder string
+	// Lost means that the holder is no member any more.
+	Lost bool
+}
+
+func (e OldFoldersError) Error() string {
+	if e.Lost {
+		return fmt.Sprintf("%q ran it last with --files, and has left the cluster; fill the folders of one device by `edgeraft files export`, "+
+			"and type: edgeraft data use %s DEVICE", e.Holder, e.Lock)
+	}
+	return fmt.Sprintf("%q ran it last with --files, and has its newest files, so give it --data there first; "+
+		"if that device is lost for good, remove it from the cluster", e.Holder)
+}
+
+// RefuseOldFolders returns an OldFoldersError as the refusal, or none.
 func RefuseOldFolders(ctx context.Context, c Cluster, lock string) (refusal, err error) {
 	copies, err := copiesOf(ctx, c, lock)
 	if err != nil || len(copies) == 0 {
 		return nil, err
 	}
-	self, err := selfIn(ctx, c)
 	last := slices.MaxFunc(copies, func(a, b Kept) int { return cmp.Compare(a.Token, b.Token) })
-	if err != nil || last.savedBy(self) {
+	all, err := c.Members(ctx)
+	i := slices.IndexFunc(all.Members, last.savedBy)
+	if err != nil || (i >= 0 && all.Members[i].Self) {
 		return nil, err
 	}
-	return fmt.Errorf("%q ran it last with --files, and has its newest files, so give it --data there first. If that device is lost, "+
-		"fill the folders here by `edgeraft files export`, and remove each copy by `edgeraft files remove`", last.Device), nil
+	return OldFoldersError{Lock: lock, Holder: last.Device, Lost: i < 0}, nil
 }
 
 // savedBy goes by the name only if the copy has no ID.
