@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -179,8 +180,13 @@ func TestExportedFilesBecomeData(t *testing.T) {
 	c.AwaitLeader(c.Others(lost))
 	chosen.AwaitCLI("members", "remove", lost.Name())
 	runRefused(c, stale, "has left the cluster")
-	c.Dirs[chosen] = filepath.Join(t.TempDir(), "exported")
+	if out, err := exec.CommandContext(t.Context(), "sh", "-c", `chmod 750 "$0" && find "$0" -mindepth 1 -delete`, c.Dirs[chosen]).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
 	chosen.Must("files", "export", "notes", c.Dirs[chosen])
+	if info, err := os.Stat(c.Dirs[chosen]); err != nil || info.Mode().Perm() != 0o750 {
+		t.Errorf("the folder is %v: %v", info, err)
+	}
 	runRefused(c, chosen, "edgeraft data use notes DEVICE")
 	chosen.Must("data", "use", "--yes", "notes", chosen.Name())
 	awaitListOf(c, lost, stale, chosen)

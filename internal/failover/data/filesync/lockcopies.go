@@ -46,8 +46,8 @@ type OldFoldersError struct {
 
 func (e OldFoldersError) Error() string {
 	if e.Lost {
-		return fmt.Sprintf("%q ran it last with --files, and has left the cluster; fill the folders of one device by `edgeraft files export`, "+
-			"and type: edgeraft data use %s DEVICE", e.Holder, e.Lock)
+		return fmt.Sprintf("%q ran it last with --files, and has left the cluster; once `edgeraft files export` has filled the folders of one device, "+
+			"type: edgeraft data use %s DEVICE", e.Holder, e.Lock)
 	}
 	return fmt.Sprintf("%q ran it last with --files, and has its newest files, so give it --data there first; "+
 		"if that device is lost for good, remove it from the cluster", e.Holder)
@@ -109,7 +109,7 @@ func Export(ctx context.Context, c Cluster, name, dir string, log func(format st
 	}
 	for _, other := range siblings {
 		if other.Name != name {
-			log("this was the folder %q; the same lock also has %q, which needs an export of its own under the name %q", h.Dir, other.Dir, other.Name)
+			log("this was the folder %q; the same lock also has %q, which is a copy of its own under the name %q", h.Dir, other.Dir, other.Name)
 		}
 	}
 	if h.Format == formatIncomplete {
