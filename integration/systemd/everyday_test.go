@@ -48,7 +48,7 @@ func TestStatusShowsTheReleaseOfEachDevice(t *testing.T) {
 	s := NewSite(t, Oldest)
 	const page, heading = "operate/upgrading.md", "See which release each device runs"
 	for _, m := range s.Machines {
-		row := regexp.MustCompile(`(?m)^` + m.Name() + ` .* 0\.0\.1\b`)
+		row := regexp.MustCompile(`(?m)^` + m.Name() + ` .* 0\.8\.1\b`)
 		lab.Eventually(t, "the status has the release of "+m.Name(), SiteTime, func() error {
 			out, err := s.Machines[0].Shell(s.typed(page, heading))
 			if err == nil && !row.MatchString(out) {

@@ -72,7 +72,7 @@ func newNewcomer(t *testing.T, net *lab.Network, suite, deb string) *newcomer {
 		m := boot(t, net, root, i+1)
 		m.must("useradd", "--create-home", "--shell", "/bin/sh", "pi")
 		m.Write("/etc/sudoers.d/pi", "pi ALL=(ALL) NOPASSWD: ALL\n")
-		for _, file := range []string{deb, filepath.Join(filepath.Dir(deb), "python3-edgeraft_0.0.1-1_all.deb")} {
+		for _, file := range []string{deb, filepath.Join(filepath.Dir(deb), "python3-edgeraft_0.8.1-1_all.deb")} {
 			m.Put(file, "/home/pi/"+filepath.Base(file))
 		}
 		n.machines = append(n.machines, m)

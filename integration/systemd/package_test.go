@@ -139,7 +139,7 @@ func (l *life) python() {
 	}
 	install, code, output := example[1], example[2], example[3]
 	m := l.machines[0]
-	const deb = "python3-edgeraft_0.0.1-1_all.deb"
+	const deb = "python3-edgeraft_0.8.1-1_all.deb"
 	m.Put(filepath.Join(filepath.Dir(l.old), deb), "/root/"+deb)
 	m.must("sh", "-ec", "cd /root\n"+install)
 	if got := m.must("runuser", "-u", "pi", "--", "python3", "-c", code); got+"\n" != output {
