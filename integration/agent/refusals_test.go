@@ -66,7 +66,7 @@ var refusals = map[string][]string{
 	"run":              {""},
 	"keygen":           {"--out DIR/cluster.key"},
 	"migrate":          {"DIR/text"},
-	"files accept":     {"none"},
+	"files export":     {"none DIR/exported"},
 	"files remove":     {"none"},
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 func TestFailingProgramsAreFindingsEverywhere(t *testing.T) {
@@ -35,6 +36,7 @@ func TestFailingProgramsAreFindingsEverywhere(t *testing.T) {
 
 // keepReporting stands in for the supervisor of a service until the test ends.
 func keepReporting(t *testing.T, a *harness.Agent, name string, report api.ProgramReport) {
+	report.Generation = service.SupervisorGeneration
 	var calls sync.WaitGroup
 	t.Cleanup(calls.Wait)
 	calls.Go(func() {
