@@ -149,6 +149,10 @@ func result(r envelope.Result, err error) (Result, error) {
 // not call Propose.
 func (a *Agent) Read(ctx context.Context, f func()) error { return a.program.Read(ctx, f) }
 
+// ReadStale is Read with the last state of this device, which may lack newer commands. It needs no leader, and waits
+// only until the device has replayed its log after a start. A device that has never had a cluster has the first state.
+func (a *Agent) ReadStale(ctx context.Context, f func()) error { return a.program.ReadStale(ctx, f) }
+
 // Snapshot stores the state in place of the log. The agent does that by itself when the log
 // has grown. A state that cannot be stored is an error.
 func (a *Agent) Snapshot(ctx context.Context) error { return a.program.Snapshot(ctx) }

@@ -21,6 +21,8 @@ const (
 // called from any goroutine, unless their comment says that the caller holds mu.
 type backlog[T any] struct {
 	limit int // the largest size of all changes together, in bytes
+	// dropped is called under mu with each change that makes way for newer ones. It may be nil.
+	dropped func(T)
 
 	mu      sync.Mutex
 	changes []change[T] // sorted by index
@@ -68,6 +70,9 @@ func (b *backlog[T]) add(c change[T]) {
 	for b.size > b.limit && len(b.changes) > 1 {
 		b.floor = b.changes[0].index + 1
 		b.size -= b.changes[0].size
+		if b.dropped != nil {
+			b.dropped(b.changes[0].value)
+		}
 		b.changes[0] = change[T]{} // frees the memory of its value
 		b.changes = b.changes[1:]
 	}
@@ -115,12 +120,17 @@ func (b *backlog[T]) read(from uint64) (batch[T], error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if from < b.floor {
-		return batch[T]{}, compacted(from, b.floor)
+		return batch[T]{}, compacted(b.floor, "the events from number %d on are no longer kept, because the reader was away or too slow; those from number %d on are", from, b.floor)
 	}
+	return b.readKept(from), nil
+}
+
+// readKept is read for an index that is not below the floor. The caller holds mu.
+func (b *backlog[T]) readKept(from uint64) batch[T] {
 	i, _ := slices.BinarySearchFunc(b.changes, from, func(c change[T], from uint64) int { return cmp.Compare(c.index, from) })
 	if i == len(b.changes) {
 		// The indexes up to next have nothing for watchers, so the watcher can skip them.
-		return batch[T]{next: max(from, b.next), changed: b.wait()}, nil
+		return batch[T]{next: max(from, b.next), changed: b.wait()}
 	}
 	out := batch[T]{changed: always}
 	for _, c := range b.changes[i:] {
@@ -129,12 +139,11 @@ func (b *backlog[T]) read(from uint64) (batch[T], error) {
 		}
 		out.changes, out.size, out.next = append(out.changes, c.value), out.size+c.size, c.index+1
 	}
-	return out, nil
+	return out
 }
 
-func compacted(from, floor uint64) error {
-	f := fail(http.StatusGone, api.CodeCompacted,
-		"the changes from index %d on are not kept any more, because the reader was away or too slow, or a restore has replaced them; those from index %d on are; read the present keys anew, or use a queue for commands that must arrive", from, floor)
-	f.ResumeFrom = floor
+func compacted(resumeFrom uint64, format string, args ...any) *failure {
+	f := fail(http.StatusGone, api.CodeCompacted, format, args...)
+	f.ResumeFrom = resumeFrom
 	return f
 }

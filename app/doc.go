@@ -13,7 +13,7 @@
 //
 //	keys       handle_kv.go, handle_txn.go, handle_presence.go; fenced writes: fence.go
 //	commands   handle_propose.go, handle_batch.go; repeated calls: idempotency.go
-//	watches    watch*.go, history.go, events.go; when a stream is current: leaderwatch.go
+//	watches    watch*.go, beginning with watch_keys.go; history.go, events.go; when a stream is current: leaderwatch.go
 //	locks      handle_locks.go; once: handle_once.go, jobclock.go
 //	services   services.go, handle_services.go, handle_data.go
 //	queues     queue_*.go, beginning with queue_api.go; the rules: package queue

@@ -64,7 +64,7 @@ func (s *Server) proposeBatch(ctx context.Context, req *request, batch api.Batch
 	if err := s.cluster.needLevel(ctx, lock.LevelBatches); err != nil {
 		return nil, err
 	}
-	applied, err := s.cluster.submit(ctx, req, kv.Batch(commands))
+	applied, err := s.commitCommands(ctx, req, kv.Batch(commands))
 	if err != nil {
 		return nil, err
 	}

@@ -5,7 +5,10 @@ import (
 	"encoding/json"
 	"unicode/utf8"
 
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/app/queue"
 )
 
 // programNode is a Node that may have the state machine of a Go program.
@@ -28,7 +31,7 @@ func (s *Server) proposeCommand(ctx context.Context, req *request, command []byt
 		}
 		encode = node.EncodeCommand
 	}
-	applied, err := s.cluster.submit(ctx, req, encode(command))
+	applied, err := s.commitCommands(ctx, req, encode(command))
 	if err != nil {
 		return nil, err
 	}
@@ -43,4 +46,26 @@ func (s *Server) proposeCommand(ctx context.Context, req *request, command []byt
 		return lazy(func() (any, error) { return answer, nil }), nil
 	}
 	return answer, nil
+}
+
+// commitCommands commits an encoded command or batch. Only the App of a program has results. In any other agent, a result
+// is the refusal of the subscriptions.
+func (s *Server) commitCommands(ctx context.Context, req *request, encoded []byte) (envelope.Result, error) {
+	applied, err := s.cluster.submit(ctx, req, encoded)
+	if err != nil || len(applied.Data) == 0 || hasOwnApp(s.Node) {
+		return applied, err
+	}
+	refusal := commandRefusal(queue.ParseResult(applied.Data))
+	if req.key != "" && (req.since == 0 || applied.Repeated) {
+		refusal.Message += "; then try again with another " + api.HeaderKey
+	}
+	return envelope.Result{}, refusal
+}
+
+// appNode is a Node whose commands may go to the App of a Go program, and not to the queues.
+type appNode interface{ HasOwnApp() bool }
+
+func hasOwnApp(n Node) bool {
+	node, ok := n.(appNode)
+	return ok && node.HasOwnApp()
 }

@@ -163,7 +163,7 @@ func TestHistoryAfterARestore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h.Restored(50)
+	h.Restored(50, kv.Trail{Replaced: 50})
 	select {
 	case <-waiting.changed:
 	default:

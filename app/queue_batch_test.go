@@ -63,7 +63,7 @@ func TestBatchTakesEffectOnce(t *testing.T) {
 	s.program.expect("POST /v1/propose/batch "+batchBody("x", "y"), 200, "", "Idempotency-Key: c")
 	at := s.store.Applied()
 	s.program.expect("POST /v1/propose/batch "+batchBody("x", "y"), 200, fmt.Sprintf(`"index":%d,`, at), "Idempotency-Key: c")
-	if kept := s.store.Commands(1, 1<<20).Changes; len(kept) != 1 || len(kept[0].Events) != 2 {
+	if kept := s.store.Commands(1, s.store.Applied()+1, 1<<20).Changes; len(kept) != 1 || len(kept[0].Events) != 2 {
 		t.Errorf("the commands are %+v", kept)
 	}
 }

@@ -17,8 +17,6 @@ type watcher struct {
 	next    uint64 // the index to read next
 	applied uint64 // the applied index of this device at the start
 	sse     bool   // the caller wants server-sent events
-	// idSuffix names the cluster in the ids of server-sent events; "" for bare indexes.
-	idSuffix string
 }
 
 // serve runs a stream until the caller disconnects or is too slow, the server stops, or run fails. An
@@ -95,7 +93,7 @@ func (w *watcher) awaitLeader(ctx context.Context, news <-chan leaderNews, tellL
 // appendLine appends v as one line of JSON, or as a server-sent event.
 func (w *watcher) appendLine(out *output, v any) error {
 	if w.sse {
-		return appendSSE(out, v, w.idSuffix)
+		return appendSSE(out, v)
 	}
 	return out.line(v)
 }

@@ -29,9 +29,9 @@ type unsentEvents struct {
 	skip int
 }
 
-// nextPart calls visit for the next events that f shows, and returns their size and the remaining events. The argument
-// more tells visit that the same change has another event to show.
-func (u unsentEvents) nextPart(f filter, visit func(c kv.Change, e kv.Event, more bool)) (size int, rest unsentEvents) {
+// nextPart calls visit for the next events that f shows, and returns their size and the remaining events. visit gets
+// the number of the event in its change, from 0 on, and whether that change has another event to show.
+func (u unsentEvents) nextPart(f filter, visit func(c kv.Change, n int, more bool)) (size int, rest unsentEvents) {
 	for len(u.changes) > 0 && size < partBytes {
 		c := u.changes[0]
 		i := slices.IndexFunc(c.Events[u.skip:], f.shows)
@@ -42,23 +42,19 @@ func (u unsentEvents) nextPart(f filter, visit func(c kv.Change, e kv.Event, mor
 		e := c.Events[u.skip+i]
 		u.skip += i + 1
 		size += itemFraming + len(e.Key) + len(e.Value)
-		visit(c, e, slices.ContainsFunc(c.Events[u.skip:], f.shows))
+		visit(c, u.skip-1, slices.ContainsFunc(c.Events[u.skip:], f.shows))
 	}
 	return size, u
 }
 
 // measure returns the results of nextPart without visiting any event.
 func (u unsentEvents) measure(f filter) (size int, rest unsentEvents) {
-	return u.nextPart(f, func(kv.Change, kv.Event, bool) {})
+	return u.nextPart(f, func(kv.Change, int, bool) {})
 }
 
 // read returns the next changes.
 func (w *keyWatcher) read() (batch[kv.Change], error) {
-	read := w.server.History.read
-	if w.commands {
-		read = w.server.readCommands
-	}
-	b, err := read(w.next)
+	b, err := w.readChanges()
 	if size, _ := (unsentEvents{changes: b.changes}).measure(w.filter); size <= maxShortPart {
 		return b, err
 	}
@@ -67,11 +63,15 @@ func (w *keyWatcher) read() (batch[kv.Change], error) {
 	if err := w.req.awaitReader(); err != nil {
 		return batch[kv.Change]{}, err
 	}
-	return read(w.next)
+	return w.readChanges()
 }
 
 func (w *keyWatcher) sendChanges(changes []kv.Change) error {
-	for events := (unsentEvents{changes: changes}); ; {
+	events := unsentEvents{changes: changes}
+	if len(changes) > 0 {
+		events.skip = w.start.passed(changes[0])
+	}
+	for {
 		size, rest := events.measure(w.filter)
 		if size == 0 {
 			return w.sendHeader()
@@ -84,8 +84,13 @@ func (w *keyWatcher) sendChanges(changes []kv.Change) error {
 }
 
 func (w *keyWatcher) appendChanges(out *output, events unsentEvents) (err error) {
-	events.nextPart(w.filter, func(c kv.Change, e kv.Event, more bool) {
-		line := api.Event{Index: uint64(c.Index), Term: uint64(c.Term), Kind: string(e.Kind), Key: e.Key, More: more}
+	events.nextPart(w.filter, func(c kv.Change, n int, more bool) {
+		e := c.Events[n]
+		after := position{next: uint64(c.Index) + 1, cluster: w.cluster}
+		if more {
+			after = positionWithin(c, n+1, w.cluster)
+		}
+		line := api.Event{Index: uint64(c.Index), Term: uint64(c.Term), Kind: string(e.Kind), Key: e.Key, More: more, Position: after.String()}
 		if e.Kind == kv.EventCommand || e.Kind == kv.EventPut {
 			line.Bytes = api.BytesOf(e.Value)
 		}

@@ -9,6 +9,8 @@ func TestBarOnlyRises(t *testing.T) {
 		{FromRelease06, FromRelease06},
 		{FromRelease07, FromRelease07},
 		{FromRelease06, FromRelease07},
+		{FromRelease08, FromRelease08},
+		{FromRelease07, FromRelease08},
 	} {
 		if err := l.RaiseBar(step.raise); err != nil {
 			t.Fatal(err)
@@ -17,7 +19,7 @@ func TestBarOnlyRises(t *testing.T) {
 			t.Errorf("after the bar %d: %+v, %v", step.raise, known, err)
 		}
 	}
-	if err := l.RaiseBar(FromRelease07 + 1); err == nil {
+	if err := l.RaiseBar(FromRelease08 + 1); err == nil {
 		t.Error("this release has barred itself")
 	}
 	open(t, copyDir(t, dir))

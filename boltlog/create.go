@@ -46,7 +46,7 @@ func readIdentity(dir string) (identityFile, error) {
 	}
 	var id identityFile
 	err = wire.DecodeStored(b, format, &id)
-	for _, bar := range []Bar{FromRelease06, FromRelease07} {
+	for _, bar := range bars {
 		if errors.Is(err, wire.ErrVersion) {
 			err = wire.DecodeStored(b, byte(bar), &id)
 			id.bar = bar

@@ -39,3 +39,6 @@ type HistoryEvent struct {
 	Time time.Time `json:"time"`
 	Text string    `json:"text"`
 }
+
+// CodeWatchOutrun is the code of the one finding that the history records although it needs no person.
+const CodeWatchOutrun = "watch_outrun"

@@ -2,7 +2,7 @@ package api
 
 // Codes of errors of queues.
 const (
-	CodeQueueFull = "queue_full" // 507: the job was not stored
+	CodeQueueFull = "queue_full" // 507: the job was not stored, or a subscription has no room for the command
 	CodeJobLost   = "job_lost"   // 409: the job was handed out again, was removed, or is too late to begin
 )
 
@@ -38,9 +38,22 @@ type Queue struct {
 	StillMS int64 `json:"still_ms,omitempty"`
 	// RunningMS is the longest time for which a worker has had its present job.
 	RunningMS int64 `json:"running_ms,omitempty"`
+
+	Subscribed bool `json:"subscribed,omitempty"` // each command becomes a job of this queue
+	Behind     bool `json:"behind,omitempty"`     // the subscription has used half of its room
+	// Stuck is the ID of the job whose command holds the queue because it keeps failing.
+	Stuck uint64 `json:"stuck,omitempty"`
 }
 
-// Queues is the answer of GET /v1/queues. A queue exists while it has jobs.
+// Subscription is the answer of a subscribe or an unsubscribe.
+type Subscription struct {
+	// Index is that of this call in the log. The commands after it become jobs of the queue, or no longer do.
+	Index uint64 `json:"index"`
+	// Commands is the number of commands that the queue has, and that stay until they are done or dropped.
+	Commands uint64 `json:"commands"`
+}
+
+// Queues is the answer of GET /v1/queues. A queue exists while it has jobs, or is subscribed.
 type Queues struct {
 	Queues []Queue `json:"queues"`
 	Idle   []Queue `json:"idle,omitempty"` // the names on which workers wait, and that have no jobs
@@ -52,6 +65,7 @@ type Job struct {
 	ID    uint64 `json:"id"` // the same in each attempt
 	State string `json:"state"`
 	Bytes
+	Index    uint64 `json:"index,omitempty"`   // of the command, for the job of a subscription
 	Attempts int    `json:"attempts"`          // how often it was handed out
 	Receipt  uint64 `json:"receipt,omitempty"` // names this attempt; only its worker gets it
 	Last     uint64 `json:"last,omitempty"`    // in the first job of a batch: the ID of the last, for done

@@ -21,7 +21,7 @@ func queueCall(name, action string, query url.Values) call {
 	return call{method: http.MethodPost, path: "/v1/queues/" + url.PathEscape(name) + "/" + action, query: query}
 }
 
-// Queues lists the queues that have jobs.
+// Queues lists the queues that have jobs, or are subscribed.
 func (c *Client) Queues(ctx context.Context) (api.Queues, error) {
 	return ask[api.Queues](ctx, c, call{method: http.MethodGet, path: "/v1/queues"})
 }

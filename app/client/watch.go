@@ -24,11 +24,13 @@ type WatchOptions struct {
 	// the call. If the agent has dropped the index, the error is an *Error with code "compacted" and
 	// ResumeFrom. An index beyond the next one of the log has the code "unknown_position".
 	From uint64
+	// Position stands in place of From. It is the Position of the last event that the reader has had, or api.Oldest.
+	Position string
 	// Prefix limits the events to keys with this prefix. It may be empty.
 	Prefix string
 	// Current begins with the present keys as events of kind api.KindPresent, and then one event of
-	// kind api.KindCurrent. From must be 0. After an error before the KindCurrent event, start
-	// again. After a later error, resume from the index of the last event.
+	// kind api.KindCurrent. From and Position must not be set. With Stale and without a leader, an event of kind
+	// api.KindProgress follows the keys, and api.KindCurrent comes when there is a leader again.
 	Current bool
 	// Cluster is the ID of the cluster to which From belongs, if it is known. Another cluster, also a
 	// recovered one, then answers with the code "unknown_position".
@@ -44,8 +46,8 @@ type WatchOptions struct {
 
 // Watch calls each for every event, in order of index, without gap or repeat. It ends when the
 // context ends, each returns an error, or the agent ends the stream. It always returns an error. To
-// continue later, resume from the index of the last event, plus one if its More was not set. The
-// agent disconnects a reader that stays too slow, with an *Error with code "compacted".
+// continue later, pass the last Position that an event had. A reader that has missed events gets an *Error with code
+// "compacted". For commands that must arrive, use Subscribe.
 func (c *Client) Watch(ctx context.Context, opts WatchOptions, each func(api.Event) error) error {
 	return stream(ctx, c, "/v1/watch", opts.query(), each)
 }
@@ -59,6 +61,9 @@ func (opts WatchOptions) query() url.Values {
 	q := url.Values{}
 	if opts.From > 0 {
 		q.Set("from", strconv.FormatUint(opts.From, 10))
+	}
+	if opts.Position != "" {
+		q.Set("from", opts.Position)
 	}
 	if opts.Prefix != "" {
 		q.Set("prefix", opts.Prefix)

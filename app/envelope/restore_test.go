@@ -24,7 +24,11 @@ type kvWorld struct {
 }
 
 func device(restored func(raft.Index)) (*App, *kv.Store) {
-	store := kv.New(kv.Options{Restored: restored})
+	store := kv.New(kv.Options{Restored: func(i raft.Index, _ kv.Trail) {
+		if restored != nil {
+			restored(i)
+		}
+	}})
 	return New(store), store
 }
 

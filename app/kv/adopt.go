@@ -24,6 +24,7 @@ const agentBytes = 64 << 10
 //     key without time left expires with the next entry.
 //   - The expiring keys of the agents (agentKeys) stay as they are. So do ephemeral keys, like their locks.
 //   - Watchers are notified as after Restore, without the single changes.
+//   - The recent commands stay, because they belong to this log, and a restore undoes none of them.
 //
 // An error is ErrBadSnapshot and leaves the state unchanged. The new state shares memory with data.
 func (s *Store) Adopt(data []byte, taken raft.Time, e raft.Entry) error {
@@ -51,7 +52,8 @@ func (s *Store) Adopt(data []byte, taken raft.Time, e raft.Entry) error {
 		fresh.set(key, it)
 	}
 	fresh.applied = e.Index
-	fresh.recent = recent{floor: e.Index + 1}
+	fresh.recent = s.recent
+	fresh.trail = Trail{Replaced: e.Index, LastCommand: s.trail.LastCommand}
 	s.replace(fresh)
 	return nil
 }

@@ -33,6 +33,15 @@ func BatchBytes(commands [][]byte) (n int) {
 	return n
 }
 
+// CommandsIn returns the opaque commands in the result of Command or Batch, and nil for other bytes. The commands share
+// b's memory.
+func CommandsIn(b []byte) [][]byte {
+	if len(b) > 0 && b[0] == formatOpaque {
+		return [][]byte{b[1:]}
+	}
+	return decodeBatch(b)
+}
+
 // decodeBatch returns nil for anything but a valid Batch. The commands share b's memory.
 func decodeBatch(b []byte) (commands [][]byte) {
 	if len(b) == 0 || b[0] != formatBatch {

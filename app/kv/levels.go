@@ -9,6 +9,10 @@ const LevelFences = 5
 // LevelBatches is the level of the cluster from which a Store applies a Batch. It equals lock.LevelBatches.
 const LevelBatches = 8
 
+// LevelTrail is the level of the cluster from which a Store writes snapshots of version 3. It equals
+// lock.LevelSubscriptions.
+const LevelTrail = 9
+
 // LockLevel returns the level of the locks beside the Store, or 0 without them.
 func (s *Store) LockLevel() int {
 	if s.locks == nil {
@@ -20,3 +24,5 @@ func (s *Store) LockLevel() int {
 func (s *Store) knowsFences() bool { return s.LockLevel() >= LevelFences }
 
 func (s *Store) knowsBatches() bool { return s.LockLevel() >= LevelBatches }
+
+func (s *Store) storesTrail() bool { return s.LockLevel() >= LevelTrail }

@@ -74,6 +74,14 @@ func readRecent(in *wire.Reader) recent {
 	return r
 }
 
+// last returns the index of the newest command, or a later one if that command is not kept.
+func (r *recent) last() raft.Index {
+	if len(r.commands) == 0 {
+		return max(r.floor, 1) - 1
+	}
+	return r.commands[len(r.commands)-1].index
+}
+
 // Commands is a part of the newest opaque commands.
 type Commands struct {
 	Changes []Change
@@ -82,13 +90,16 @@ type Commands struct {
 	Floor   raft.Index // commands before this index may have been dropped
 }
 
-// Commands returns the opaque commands from an index on, up to the entry that reaches maxBytes.
-func (s *Store) Commands(from raft.Index, maxBytes int) Commands {
+// Commands returns the opaque commands from an index on and before the index end, up to the entry that reaches maxBytes.
+func (s *Store) Commands(from, end raft.Index, maxBytes int) Commands {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	found := Commands{Next: max(from, s.applied+1), Floor: s.recent.floor}
+	found := Commands{Next: max(from, min(s.applied+1, end)), Floor: s.recent.floor}
 	first, _ := slices.BinarySearchFunc(s.recent.commands, from, func(c recentCommand, i raft.Index) int { return cmp.Compare(c.index, i) })
 	for _, c := range s.recent.commands[first:] {
+		if c.index >= end {
+			break
+		}
 		if n := len(found.Changes); n == 0 || found.Changes[n-1].Index != c.index {
 			if found.Bytes >= maxBytes {
 				found.Next = c.index

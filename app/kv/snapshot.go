@@ -14,10 +14,11 @@ import (
 // deadline (0: none), the length of the value, and the value. Package raft adds the checksum.
 //
 // From LevelFences on the version is 2. Each deadline is then followed by the token of the key's lock (0: none),
-// keys may be private, and the recent commands come last.
+// keys may be private, and the recent commands come last. From LevelTrail on the version is 3, and the Trail follows.
 const (
 	snapshotVersion = 1
 	fencesVersion   = 2
+	trailVersion    = 3
 )
 
 // maxStoredBytes is the largest value in a snapshot. A private one may have a header before a program's value.
@@ -53,6 +54,10 @@ func (s *Store) encode(head []byte, share bool) []byte {
 		version = fencesVersion
 		size += numberBytes + s.recent.bytes + s.ephemeral.byToken.n*(keyOverhead+maxAttachedBytes)
 	}
+	if s.storesTrail() {
+		version = trailVersion
+		size += s.trail.mostBytes()
+	}
 	b := append(append(make([]byte, 0, size), head...), version)
 	b = binary.AppendUvarint(b, uint64(s.applied))
 	b = binary.AppendUvarint(b, uint64(len(s.items)))
@@ -62,7 +67,7 @@ func (s *Store) encode(head []byte, share bool) []byte {
 		b = append(b, key...)
 		b = binary.AppendUvarint(b, uint64(it.index))
 		b = binary.AppendUvarint(b, uint64(it.deadline))
-		if version == fencesVersion {
+		if version >= fencesVersion {
 			b = binary.AppendUvarint(b, uint64(it.lock))
 		}
 		b = binary.AppendUvarint(b, uint64(len(it.value)))
@@ -72,8 +77,11 @@ func (s *Store) encode(head []byte, share bool) []byte {
 			s.items[key] = it
 		}
 	}
-	if version == fencesVersion {
+	if version >= fencesVersion {
 		b = s.recent.append(b)
+	}
+	if version >= trailVersion {
+		b = s.trail.append(b)
 	}
 	return b
 }
@@ -96,17 +104,18 @@ func (s *Store) replace(fresh *Store) {
 	s.bytes, s.applied = fresh.bytes, fresh.applied
 	s.ephemeral = fresh.ephemeral
 	s.recent = fresh.recent
+	s.trail = fresh.trail
 	s.past.forget()
 	s.mu.Unlock()
-	s.restored(fresh.applied)
+	s.restored(fresh.applied, fresh.trail.clone())
 }
 
 // decode fills an empty Store. The values share memory with data.
 func (s *Store) decode(data []byte) error {
-	if len(data) == 0 || (data[0] != snapshotVersion && data[0] != fencesVersion) {
+	if len(data) == 0 || data[0] < snapshotVersion || data[0] > trailVersion {
 		return fmt.Errorf("%w: it is of another version", ErrBadSnapshot)
 	}
-	hasFences := data[0] == fencesVersion
+	hasFences := data[0] >= fencesVersion
 	r := wire.Reader{Rest: data[1:]}
 	s.applied = raft.Index(r.Number())
 	last := ""
@@ -133,6 +142,11 @@ func (s *Store) decode(data []byte) error {
 	if hasFences {
 		s.recent = readRecent(&r)
 	}
+	s.trail = Trail{Replaced: s.applied}
+	if data[0] >= trailVersion {
+		s.trail = readTrail(&r)
+	}
+	s.trail.LastCommand = s.recent.last()
 	if !r.End() {
 		return fmt.Errorf("%w: it ends too early, or %d bytes follow its end", ErrBadSnapshot, len(r.Rest))
 	}

@@ -41,7 +41,7 @@ func TestSnapshotRoundTrip(t *testing.T) {
 		}
 		want := applied(t, commands...)
 		var told raft.Index
-		got := New(Options{Restored: func(i raft.Index) { told = i }})
+		got := New(Options{Restored: func(i raft.Index, _ Trail) { told = i }})
 		got.Apply(raft.Entry{Index: 1, Kind: raft.EntryCommand, Data: mustPut(t, "gone", []byte("x"))})
 		if err := got.Restore(want.Snapshot()); err != nil {
 			t.Fatal(err)

@@ -62,9 +62,9 @@ type Options struct {
 	// Observe is called for every applied entry, after the state has changed and before Apply
 	// returns. It must not block. It may be nil.
 	Observe func(Change)
-	// Restored is called after a snapshot up to this index has replaced the state. It must not
-	// block. It may be nil.
-	Restored func(raft.Index)
+	// Restored is called after a snapshot up to this index has replaced the state. It gets a Trail of all changes up
+	// to that index, which it may keep. It must not block. It may be nil.
+	Restored func(raft.Index, Trail)
 }
 
 // Store is the key/value state. Apply is for one goroutine. All other methods may be called at any
@@ -72,7 +72,7 @@ type Options struct {
 // change returned values.
 type Store struct {
 	observe  func(Change)
-	restored func(raft.Index)
+	restored func(raft.Index, Trail)
 	locks    Locks        // may be nil
 	ended    []raft.Index // the tokens of the locks that the next entry frees
 
@@ -82,6 +82,7 @@ type Store struct {
 	deadlines deadlines
 	ephemeral ephemeral
 	recent    recent
+	trail     Trail
 	past      past
 	bytes     int // limited by MaxStateBytes
 	reserved  int // the part of MaxStateBytes that other state takes
@@ -121,7 +122,7 @@ func New(o Options) *Store {
 		o.Observe = func(Change) {}
 	}
 	if o.Restored == nil {
-		o.Restored = func(raft.Index) {}
+		o.Restored = func(raft.Index, Trail) {}
 	}
 	return &Store{observe: o.Observe, restored: o.Restored, items: make(map[string]item)}
 }

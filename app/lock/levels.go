@@ -20,13 +20,15 @@ const (
 	LevelPromises = 6 // restores that keep the promised idempotency keys of both clusters
 	LevelWorkers  = 7 // queues that know their workers, and the times of jobs
 	LevelBatches  = 8 // batches of commands and of jobs, reserves on top of the limits, and retries that keep deadlines
+
+	LevelSubscriptions = 9 // subscriptions, and snapshots that tell which keys have changed when
 )
 
 // LeastLevel is the level that every member must know, whatever level the cluster uses. It is that of release 0.7.
 const LeastLevel = LevelBatches
 
 // KnownLevel returns the level of this version.
-func KnownLevel() int { return LevelBatches }
+func KnownLevel() int { return LevelSubscriptions }
 
 // UnknownLevelError means that the cluster goes by rules that only a later version has.
 type UnknownLevelError struct{ Level int }

@@ -12,7 +12,8 @@ import (
 
 // Adopt replaces all jobs by the jobs of a backup that was made at the cluster time taken. A job that is running or
 // paused in the backup waits again, because the locks and pauses of that time mean nothing now. A job that is running
-// now and is also in the backup stays with its worker, so that no second worker gets it.
+// now and is also in the backup stays with its worker, so that no second worker gets it. The subscriptions
+// are those of the backup, and each begins again at its first command.
 func (a *App) Adopt(data []byte, taken raft.Time, e raft.Entry) error {
 	a.mu.Lock()
 	defer a.notifyAndUnlock()
@@ -42,6 +43,10 @@ func (a *App) Adopt(data []byte, taken raft.Time, e raft.Entry) error {
 		a.jobs.store(j.waitingWithDue())
 	}
 	for _, now := range running {
+		if a.jobs.queues[now.Queue].commands > 0 {
+			a.resumeAtFront(now, e.Index)
+			continue
+		}
 		j, there := a.jobs.job(now.Queue, now.ID)
 		// The backup of another cluster can have a different job under the same ID, so the values are compared.
 		if there && bytes.Equal(j.Value, now.Value) {

@@ -41,23 +41,39 @@ func WithLocks(inner lock.Inner, keys *kv.Store) (*lock.App, *App) {
 	return locks, a
 }
 
-// Apply takes the next committed entry. For a command of this package it returns an encoded Result.
+// Apply takes the next committed entry. It returns an encoded Result for a command of this package, and for opaque
+// commands that the subscriptions have no room for.
 func (a *App) Apply(e raft.Entry) []byte {
 	a.time = e.Time
 	a.added = 0
 	if e.Kind != raft.EntryCommand || !isCommand(e.Data) {
 		a.reclaimEnded(e.Time)
 		defer a.enableWorkerRules(e.Time)
+		if commands := a.subscribedCommands(e); commands != nil {
+			return a.publish(e, commands)
+		}
 		return a.Inner.Apply(e)
 	}
-	empty := e
-	empty.Kind = raft.EntryNoOp
-	empty.Data = nil
 	// The inner state machine sees the entry first, because keys that expire at this entry make room for jobs.
-	a.Inner.Apply(empty)
+	a.skipInner(e)
 	a.mu.Lock()
 	defer a.notifyAndUnlock()
 	return a.apply(e).encode()
+}
+
+// subscribedCommands returns the opaque commands of an entry, or nil if no queue is subscribed.
+func (a *App) subscribedCommands(e raft.Entry) [][]byte {
+	if e.Kind != raft.EntryCommand || len(a.jobs.subscriptions) == 0 {
+		return nil
+	}
+	return kv.CommandsIn(e.Data)
+}
+
+// skipInner passes only the index and the time of an entry to the inner state machine.
+func (a *App) skipInner(e raft.Entry) {
+	e.Kind = raft.EntryNoOp
+	e.Data = nil
+	a.Inner.Apply(e)
 }
 
 // jobWeight is the least that a job counts towards the next snapshot, in bytes.

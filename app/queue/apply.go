@@ -26,6 +26,10 @@ func (a *App) apply(e raft.Entry) Result {
 		return Result{}
 	case c.Kind == Take:
 		return a.take(c, e)
+	case c.Kind == Subscribe:
+		return a.subscribe(c.Queue)
+	case c.Kind == Unsubscribe:
+		return a.unsubscribe(c.Queue)
 	case c.endsAttempt():
 		return a.endAttempt(c, e)
 	}
@@ -57,6 +61,9 @@ func subOrZero(t, d raft.Time) raft.Time { return t - min(t, d) }
 
 // put stores all jobs of a Put under consecutive IDs, or none.
 func (a *App) put(c Command, e raft.Entry) Result {
+	if a.jobs.isForCommands(c.Queue) {
+		return Result{Outcome: Mixed}
+	}
 	j := c.newJob(e.Time)
 	j.hasTerms = a.hasWorkerRules()
 	x, exists := a.jobs.queues[c.Queue]
@@ -67,9 +74,7 @@ func (a *App) put(c Command, e raft.Entry) Result {
 	if !fits(x.bytes, j.costOf(values), a.jobs.keys.Room()) {
 		return Result{Outcome: Full}
 	}
-	// An ID is the index of the entry, unless a batch or a restore has already used IDs beyond that index.
-	first := max(a.jobs.lastID()+1, uint64(e.Index))
-	a.jobs.setLastID(first + uint64(len(c.More)))
+	first := a.jobs.reserveIDs(len(values), e.Index)
 	for i, value := range values {
 		j.ID = first + uint64(i)
 		j.Value = value
@@ -198,6 +203,13 @@ func (a *App) retryOrDrop(c Command, e raft.Entry) Result {
 	keepsDeadlines := c.State != 0 && a.retryKeepsDeadlines()
 	for _, j := range jobs {
 		switch {
+		case c.Kind == Retry && j.isCommand():
+			// No command is set aside, so a Retry of the failed jobs ends the pause too. The failures stay counted, because
+			// the command needs a person until it has succeeded.
+			if j.State == Paused && slices.Contains([]State{0, Paused, Failed}, c.State) {
+				a.requeue(j)
+				result.Count++
+			}
 		case c.State != 0 && j.State != c.State:
 		case c.Kind == Drop:
 			a.jobs.remove(j)

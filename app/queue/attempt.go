@@ -46,7 +46,7 @@ func (a *App) endAttempt(c Command, e raft.Entry) Result {
 		}
 		a.updateWorker(w, func(r *workerRecord) { r.noteDone(e.Index) })
 	case len(batch) > 1:
-		a.requeueBatch(batch)
+		a.requeueBatch(batch, c.Kind == Fail)
 	case c.Kind == Fail:
 		a.pause(j, c.Reason, now)
 		a.updateWorker(w, func(r *workerRecord) {
@@ -110,6 +110,9 @@ func (a *App) pause(j Job, reason string, now raft.Time) {
 // afterFailure returns a job after a failed attempt. The failure uses up an attempt only if it is not blamed on the
 // worker.
 func (a *App) afterFailure(j Job, next State, reason string) Job {
+	if j.isCommand() {
+		return a.failCommand(j, next, reason)
+	}
 	if !a.workers.byQueue[j.Queue].blamesWorker(j) {
 		return j.failed(next, a.reasonIfRoom(reason))
 	}
@@ -135,7 +138,7 @@ func (a *App) reclaim(token raft.Index, now raft.Time) {
 		case len(batch) == 1:
 			a.jobs.store(a.afterWorkerLoss(batch[0], now))
 		case len(batch) > 1:
-			a.requeueBatch(batch)
+			a.requeueBatch(batch, false)
 		}
 	}
 	for _, w := range a.workers.ofLock(token) {

@@ -6,6 +6,9 @@ import "github.com/edgeraft/edgeraft/raft"
 // reason why its batch was not done, and only a single attempt can show that. The strict options promise something
 // about each attempt at the job, whereas a batch that fails counts against no job.
 func (j Job) mustRunAlone() bool {
+	if j.isCommand() {
+		return j.Failures > 0 || j.Returns >= suspectAt
+	}
 	hasStrictOption := j.Ordered || j.Within != 0 || j.MaxFailures == 1
 	return j.Attempts > 0 || hasStrictOption
 }
@@ -40,17 +43,28 @@ func (a *App) collectBatch(w worker, o offer, most int) []Job {
 
 // requeueBatch lets the jobs of a batch wait again in their old turns. No failure is counted, because nothing tells
 // which of the jobs is at fault.
-func (a *App) requeueBatch(batch []Job) {
+func (a *App) requeueBatch(batch []Job, hasFailed bool) {
 	for i, j := range batch {
+		if j.isCommand() {
+			j = j.afterBatch(hasFailed)
+		}
 		batch[i] = j.waitingAfresh()
 	}
 	a.jobs.storeOld(batch[0].Queue, batch)
 }
 
-// finishBatchLate applies the Done of a batch that is repeated, or comes after the end of its worker's lock. It removes
-// the jobs that no other worker has taken since. The outcome is JobLost if a job of the batch is still there under a
-// later receipt. The first job alone cannot tell that, because another worker may have done it.
-func (a *App) finishBatchLate(c Command) (result Result) {
+// finishBatchLate applies the Done of a batch that is repeated, or comes after the end of its worker's lock.
+func (a *App) finishBatchLate(c Command) Result {
+	if front := a.jobs.front(c.Queue); front.isCommand() {
+		return a.finishCommandsLate(c, front)
+	}
+	return a.finishJobsLate(c)
+}
+
+// finishJobsLate removes the jobs of a batch that no other worker has taken since. The outcome is JobLost if a job of the
+// batch is still there under a later receipt. The first job alone cannot tell that, because another worker may have
+// done it.
+func (a *App) finishJobsLate(c Command) (result Result) {
 	var done []Job
 	for j := range a.jobs.from(c.Queue, c.ID) {
 		if j.ID > c.Last {

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"fmt"
+	"math"
 	"os"
 	"strings"
 	"testing"
@@ -169,7 +170,7 @@ func TestBatchesOfCommandsLeaveTheHistoryWhole(t *testing.T) {
 	}
 	events := d.events
 	d.equal(len(events), len(commands))
-	kept := d.restarted().keys.Commands(1, 1)
+	kept := d.restarted().keys.Commands(1, math.MaxUint64, 1)
 	d.equal(kept.Floor, d.index-2)
 	d.equal(kept.Changes, []kv.Change{{Index: kept.Floor, Term: 1, Events: events}})
 	d.equal(kept.Next, kept.Floor+1)

@@ -60,11 +60,15 @@ const (
 	// Expire sets aside a job that its worker must not begin, because its deadline may have passed. It uses ID and
 	// Receipt.
 	Expire Kind = 11
+
+	// The kinds from here on need lock.LevelSubscriptions, and have no fields.
+	Subscribe   Kind = 12
+	Unsubscribe Kind = 13
 )
 
 var kindNames = [...]string{
 	Put: "put", Take: "take", Done: "done", Fail: "fail", Return: "return", Retry: "retry", Drop: "drop",
-	PutMany: "put", Alive: "alive", Advance: "advance", Expire: "expire",
+	PutMany: "put", Alive: "alive", Advance: "advance", Expire: "expire", Subscribe: "subscribe", Unsubscribe: "unsubscribe",
 }
 
 // Command is a change of one queue.
@@ -207,7 +211,7 @@ func (c Command) endsAttempt() bool {
 // check validates a command before encoding and after decoding.
 func (c Command) check() error {
 	switch {
-	case c.Kind < Put || c.Kind > Expire:
+	case c.Kind < Put || c.Kind > Unsubscribe:
 		return fmt.Errorf("%w: unknown kind of command %d", ErrBadCommand, c.Kind)
 	case c.Kind == Put && (c.Attempts < 1 || c.Attempts > MaxAttempts):
 		return fmt.Errorf("%w: a job gets 1 to %d attempts, not %d", ErrBadCommand, MaxAttempts, c.Attempts)
@@ -253,6 +257,8 @@ func Describe(data []byte) (op, name, text string, ok bool) {
 		text = fmt.Sprintf("%d workers", len(c.Signs))
 	case c.Kind == Advance:
 		text = "the jobs that are due"
+	case c.Kind == Subscribe, c.Kind == Unsubscribe:
+		text = "all commands"
 	case c.ID == noJob:
 		return "queue put", c.Queue, "is refused", true
 	case c.State != 0:
@@ -271,12 +277,16 @@ const (
 	Malformed Outcome = 1
 	// Full means that the state has no room for the jobs.
 	Full Outcome = 2
-	// TooMany means that the limit of queues with jobs is reached.
+	// TooMany means that the limit of queues with jobs, or of subscriptions, is reached.
 	TooMany Outcome = 3
 	// LockLost means that the lock of a Take has ended.
 	LockLost Outcome = 4
 	// JobLost means that the job has been handed out again, or restored, since the reported attempt.
 	JobLost Outcome = 5
+	// Mixed means that the queue would have both commands and the jobs of puts.
+	Mixed Outcome = 6
+	// NotSubscribed means that an Unsubscribe has found no subscription.
+	NotSubscribed Outcome = 7
 )
 
 // Result is the result of a Command.
@@ -287,21 +297,25 @@ type Result struct {
 	// from ID to Last.
 	ID   uint64
 	Last uint64
-	// Count is the number of jobs that a Retry or a Drop has changed, or of puts that a PutMany has stored.
+	// Count is the number of jobs that a Retry or a Drop has changed, or of puts that a PutMany has stored. For a
+	// subscription it is the number of commands in its queue.
 	Count uint64
+	// Queue is the subscription for which opaque commands were refused, and "" in all other results.
+	Queue string
 }
 
 func (r Result) encode() []byte {
 	b := binary.AppendUvarint([]byte{byte(r.Outcome)}, r.ID)
 	b = binary.AppendUvarint(b, r.Last)
-	return binary.AppendUvarint(b, r.Count)
+	return append(binary.AppendUvarint(b, r.Count), r.Queue...)
 }
 
 // ParseResult decodes the result of Apply. Other bytes give the outcome Malformed.
 func ParseResult(b []byte) Result {
 	in := wire.Reader{Rest: b}
 	r := Result{Outcome: Outcome(in.Byte()), ID: in.Number(), Last: in.Number(), Count: in.Number()}
-	if !in.End() {
+	r.Queue = string(in.Rest)
+	if in.Failed || (r.Queue != "" && r.Outcome != Full) {
 		return Result{Outcome: Malformed}
 	}
 	return r

@@ -65,6 +65,16 @@
 // rules on blame apply. If a job of a running batch is dropped, the worker stops, and gets the other jobs again as a
 // batch.
 //
+// # Subscriptions
+//
+// The entry of an opaque command also stores it as a job in each subscribed queue (subscription.go). If one of them has
+// no room, the entry has no effect, and no watcher sees it. An Unsubscribe leaves those jobs in their queue. A queue has
+// either commands or the jobs of puts, and never both.
+//
+// Commands have their own rules for order, blame and batches (front.go). A worker gets the first commands, and only while
+// none is running or paused. No command is set aside. After a batch has failed, or was interrupted twice, its commands
+// come alone until one of them fails.
+//
 // # Times
 //
 // Cluster time may lag, but never runs ahead. So it proves that a job is not early. The agent of a job's worker proves
@@ -102,6 +112,7 @@
 //	app/queue_take.go                     take
 //	app/queue_attempt.go                  the reports of a worker
 //	app/queue_api.go                      list, retry and drop
+//	app/queue_subscribe.go                subscribe, unsubscribe, and the room for commands
 //	app/queue_tend.go                     what the agent proposes by itself
 //	app/queue_outbox.go                   a put through the outbox
 //	app/queue_forward.go                  from the outbox to the cluster

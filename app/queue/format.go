@@ -21,6 +21,8 @@ const (
 	withSince = 2
 	// The version withDeadline also stores Within and Deadline.
 	withDeadline = 3
+	// The version withIndex is for commands, and stores Since and Index.
+	withIndex = 4
 )
 
 const (
@@ -31,6 +33,8 @@ const (
 	workerRulesKey = "tracked-since"
 	// removedKey has the ranges of IDs that restores have removed.
 	removedKey = "removed-jobs"
+	// subscriptionsKey has the names of the subscribed queues, with spaces between them.
+	subscriptionsKey = "subscriptions"
 	// workerKeys is followed by a queue and a token, as in the key of a job. The value is a workerRecord.
 	workerKeys = "worker/"
 )
@@ -64,6 +68,8 @@ func (t *Terms) version() byte {
 	switch {
 	case !t.hasTerms:
 		return withoutTerms
+	case t.Index != 0:
+		return withIndex
 	case t.Within == 0:
 		return withSince
 	}
@@ -79,6 +85,8 @@ func (j *Job) header(version byte) []any {
 		return []any{&j.Progress, &j.Ordered, &j.Since}
 	case withDeadline:
 		return []any{&j.Progress, &j.Ordered, &j.Since, &j.Within, &j.Deadline}
+	case withIndex:
+		return []any{&j.Progress, &j.Since, &j.Index}
 	}
 	return nil
 }

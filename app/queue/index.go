@@ -25,6 +25,8 @@ type queueIndex struct {
 	expiring places
 	// bytes is the room that the jobs take in the state.
 	bytes int
+	// commands counts the jobs that are commands. These are either all jobs of the queue, or none.
+	commands int
 }
 
 // change adds a job to each list in which it belongs, or removes it. edit is places.with or places.without.
@@ -67,6 +69,7 @@ func (x *queueIndex) merge(other queueIndex) {
 		}
 	}
 	x.bytes += other.bytes
+	x.commands += other.commands
 }
 
 // place is the position of a job in a sorted list. The meaning of rank depends on the list, and equal ranks are sorted

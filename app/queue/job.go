@@ -68,6 +68,8 @@ type Terms struct {
 	Deadline stamp.Stamp
 	// Ordered makes all later jobs wait until this job is done or set aside.
 	Ordered bool
+	// Index is the index of the command that a subscription has made this job of, or 0 for the job of a put.
+	Index raft.Index
 
 	// hasTerms is false for a job from before lock.LevelWorkers. Such a job never gets Terms, because the state may
 	// have no room for them.
@@ -82,10 +84,11 @@ type Progress struct {
 	// MaxFailures. Nothing resets it.
 	Attempts uint32
 	// Failures counts the failures that were blamed on the job. The job is set aside at MaxFailures. A Retry resets it.
+	// A command has no MaxFailures, and keeps its Failures until it is gone.
 	Failures    uint16
 	MaxFailures uint16
 	// Returns counts how often the job went back unfinished and without a failure, up to freeReturns. A Retry resets
-	// it.
+	// it. For a command it also counts the batches that were not done: see suspectAt.
 	Returns uint8
 	// Token is that of the lock under which the job was last taken. It stays after the attempt.
 	Token raft.Index

@@ -12,6 +12,9 @@ import (
 
 // Level returns the level that the cluster needs for the command.
 func (c Command) Level() int {
+	if c.Kind >= Subscribe {
+		return lock.LevelSubscriptions
+	}
 	if c.usesBatch() {
 		return lock.LevelBatches
 	}

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"fmt"
+	"math"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/kv"
@@ -59,7 +60,7 @@ func TestNothingChangesBelowTheLevel(t *testing.T) {
 	d.equal(d.putKey("k", d.acquire("pump"), false), kv.Malformed)
 	d.apply(kv.Command([]byte("c")), nil)
 	d.equal(d.keys.Snapshot(), []byte{1, byte(d.index), 0})
-	d.equal(d.restarted().keys.Commands(1, 1).Floor, d.index+1)
+	d.equal(d.restarted().keys.Commands(1, math.MaxUint64, 1).Floor, d.index+1)
 }
 
 func TestOnlyCommandsPushCommandsOut(t *testing.T) {
@@ -70,11 +71,11 @@ func TestOnlyCommandsPushCommandsOut(t *testing.T) {
 		d.apply(kv.Put("noise", make([]byte, 60_000), nil))
 	}
 	d = d.restarted()
-	kept := d.keys.Commands(1, 1)
+	kept := d.keys.Commands(1, math.MaxUint64, 1)
 	d.equal(kept.Changes, []kv.Change{{Index: at, Term: 1, Events: []kv.Event{{Kind: kv.EventCommand, Value: []byte("open")}}}})
 	d.equal(kept.Floor <= 1 && kept.Next == d.index+1, true)
 	d.apply(kv.Command(make([]byte, kv.MaxRecentBytes)), nil)
-	d.equal(d.restarted().keys.Commands(1, 1).Floor, at+1)
+	d.equal(d.restarted().keys.Commands(1, math.MaxUint64, 1).Floor, at+1)
 	d.must(d.adopt(d.locks.Snapshot()))
-	d.equal(d.keys.Commands(1, 1), kv.Commands{Floor: d.index + 1, Next: d.index + 1})
+	d.equal(d.keys.Commands(1, math.MaxUint64, 1), kv.Commands{Floor: d.index + 1, Next: d.index + 1})
 }

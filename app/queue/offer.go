@@ -25,6 +25,9 @@ func (a *App) offer(w worker, now raft.Time) offer {
 	if len(x.byTurn) == 0 {
 		return offer{}
 	}
+	if x.commands > 0 {
+		return x.frontOffer()
+	}
 	if !a.hasWorkerRules() {
 		return offer{job: x.byTurn[0]}
 	}
@@ -97,6 +100,9 @@ func (x queueIndex) hasFresh() bool { return len(x.fresh) > 0 && !x.holdsBack(x.
 
 // takeable counts the waiting jobs that no older job holds back.
 func (x queueIndex) takeable() int {
+	if x.commands > 0 {
+		return 1
+	}
 	if len(x.ordered) == 0 {
 		return len(x.byTurn)
 	}

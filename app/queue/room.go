@@ -36,6 +36,9 @@ func (a *App) room(queue string) Room {
 
 // isFull returns Summary.Full. The caller holds mu.
 func (a *App) isFull(queue string) bool {
+	if a.jobs.isSubscribed(queue) {
+		return a.outgrows(queue, fullSubscriptionShare)
+	}
 	r := a.room(queue)
 	more := r.Held / fullShare
 	return !fits(r.Held, more, a.jobs.keys.Room()) || !fair.JobBytes.Admits(r.Bytes, more, r.Held)
@@ -65,9 +68,11 @@ func (c Command) Cost() (bytes int) {
 }
 
 // costOf returns the bytes of jobs like j that have these values.
-func (j Job) costOf(values [][]byte) int {
-	each := kv.Private{}.Cost(jobKey(j.Queue, 0), Job{Terms: j.Terms}.encode())
-	return each*len(values) + kv.BatchBytes(values)
+func (j Job) costOf(values [][]byte) int { return j.fixedCost()*len(values) + kv.BatchBytes(values) }
+
+// fixedCost returns the bytes of a job like j without its value.
+func (j Job) fixedCost() int {
+	return kv.Private{}.Cost(jobKey(j.Queue, 0), Job{Terms: j.Terms}.encode())
 }
 
 // noJob is beyond the ID of every job.

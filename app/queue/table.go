@@ -22,10 +22,13 @@ type jobTable struct {
 	clocks map[stamp.Clock]int
 	// workerRulesSince is the time stored under workerRulesKey, or 0 below lock.LevelWorkers.
 	workerRulesSince raft.Time
+	// subscriptions has the names that are stored under subscriptionsKey, in order.
+	subscriptions []string
 }
 
 func readJobTable(keys kv.Private) jobTable {
 	t := jobTable{keys: keys, queues: map[string]queueIndex{}, clocks: map[stamp.Clock]int{}}
+	t.subscriptions = readSubscriptions(keys)
 	since, _ := binary.Uvarint(keys.Get(workerRulesKey))
 	t.workerRulesSince = raft.Time(since)
 	for key, stored := range keys.From(jobKeys) {
@@ -41,6 +44,9 @@ func (t *jobTable) addToIndex(j Job, cost int) {
 	x.change(j, places.with)
 	t.countClock(j, 1)
 	x.bytes += cost
+	if j.isCommand() {
+		x.commands++
+	}
 	t.queues[j.Queue] = x
 }
 
@@ -56,6 +62,9 @@ func (t *jobTable) removeFromIndex(key string) {
 	x.change(j, places.without)
 	t.countClock(j, -1)
 	x.bytes -= t.keys.Cost(key, stored)
+	if j.isCommand() {
+		x.commands--
+	}
 	t.queues[j.Queue] = x
 	if x.bytes == 0 {
 		delete(t.queues, j.Queue)
@@ -160,6 +169,14 @@ func (t *jobTable) from(queue string, id uint64) iter.Seq[Job] {
 func (t *jobTable) lastID() uint64 {
 	id, _ := binary.Uvarint(t.keys.Get(lastIDKey))
 	return id
+}
+
+// reserveIDs returns the first of n consecutive new IDs. That is the index of the entry, unless a batch or a restore has
+// already used IDs beyond that index.
+func (t *jobTable) reserveIDs(n int, entry raft.Index) uint64 {
+	first := max(t.lastID()+1, uint64(entry))
+	t.setLastID(first + uint64(n) - 1)
+	return first
 }
 
 func (t *jobTable) setLastID(id uint64) { t.keys.Set(lastIDKey, binary.AppendUvarint(nil, id)) }

@@ -23,8 +23,8 @@ import (
 var backupCommand = command{
 	name: "backup", args: "FILE|-", min: 1, max: 1, scope: scopeAgent, json: true,
 	summary: "write a consistent copy of the shared state to a file",
-	details: "The file has the keys with the rest of their time to live, the objects, the queue jobs and the synced files of one moment.\n" +
-		"It has no commands (`edgeraft propose`), and no folders of --data (`edgeraft data export`). Keep it secret.",
+	details: "The file has the keys with the rest of their time to live, the objects, the queues with their subscriptions, and the synced files\n" +
+		"of one moment. It has only those commands that wait in a subscription, and no folders of --data (`edgeraft data export`). Keep it secret.",
 	example: "edgeraft backup /media/usb/edgeraft-$(date +%F).backup\nedgeraft backup - | ssh nas 'cat > edgeraft.backup'",
 	define: func(fs *flag.FlagSet) action {
 		stale := fs.Bool("stale", false, "take this device's state as it is, also while it is cut off")
@@ -206,6 +206,11 @@ func (inv *invocation) agreeToRestore(ctx context.Context, status api.Status, h 
 	if len(status.Queues) > 0 {
 		fmt.Fprintln(out, "The same goes for these queue jobs:")
 		printQueues(out, status.Queues)
+	}
+	for _, q := range status.Queues {
+		if q.Subscribed {
+			fmt.Fprintf(out, "The subscription %s loses its undelivered commands (%d), and ends unless the backup has it.\n", format.Printable(q.Name), q.Waiting+q.Running+q.Paused)
+		}
 	}
 	if yes {
 		return nil

@@ -1,63 +1,17 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
-
-var proposeCommand = command{
-	name: "propose", args: "[COMMAND|-]", max: 1, scope: scopeAgent, json: true,
-	summary: "commit an opaque command (argument or standard input) and print its index",
-	details: "It prints the index when the command is committed and applied. If the application has a result, the next line has it.\n" + linesHelp,
-	example: "edgeraft propose 'valve 3 open'\nedgeraft propose < command.bin\nedgeraft propose --idempotency-key order-4711 'pay 5'     # can be repeated safely\n" +
-		"sensor | edgeraft propose --lines",
-	define: func(fs *flag.FlagSet) action {
-		key := keyFlags(fs)
-		byLine := linesFlag(fs, "command")
-		return func(ctx context.Context, inv *invocation) error {
-			if *byLine {
-				return inv.sendLines(ctx, inv.args, key, "committed", proposeBatch)
-			}
-			body, err := inv.argOrInput(0)
-			if err == nil && len(body) == 0 {
-				err = usageError{"the command is empty; give it as an argument or on standard input"}
-			}
-			if err != nil {
-				return err
-			}
-			applied, err := change(ctx, inv, key, func(ctx context.Context, agent *client.Client) (api.Applied, error) { return agent.Propose(ctx, body) })
-			if err != nil {
-				return err
-			}
-			return inv.show(applied, func() {
-				inv.say("%d", applied.Index)
-				if result := cmp.Or(string(applied.Result), string(applied.ResultBytes)); result != "" && result != "null" {
-					inv.say("%s", format.Printable(result))
-				}
-				if applied.ResultNotKept {
-					inv.note("it was applied before; its result was too long to be remembered")
-				}
-			})
-		}
-	},
-}
-
-func proposeBatch(ctx context.Context, agent *client.Client, commands [][]byte, _ time.Time) error {
-	return agent.Retry(ctx, client.Key{}, func(ctx context.Context, keyed *client.Client) error {
-		_, err := keyed.ProposeBatch(ctx, commands)
-		return err
-	})
-}
 
 var getCommand = command{
 	name: "get", args: "KEY", min: 1, max: 1, scope: scopeAgent, json: true,
@@ -109,18 +63,30 @@ func staleness(s client.Staleness) string {
 }
 
 var putCommand = command{
-	name: "put", args: "KEY VALUE|-", min: 2, max: 2, scope: scopeAgent, json: true,
+	name: "put", args: "[KEY VALUE|-]", max: 2, scope: scopeAgent, json: true,
 	summary: "set a key and print the index of the change",
-	details: "With - the value comes from standard input, byte for byte.",
-	example: "edgeraft put door/front open\nedgeraft put temp/outside -5\nedgeraft put photo - < photo.jpg\nedgeraft put --if-index 0 lock mine      # only if there is no such key\nedgeraft put --ttl 30 motion/attic yes   # gone in 30 s unless put again",
+	details: "With - the value comes from standard input, byte for byte.\n" +
+		"With --lines it reads one item of list --json on each line, sets many keys with each flush, and prints how many.\n" +
+		"A key with expires_in_ms lives that long. After an error it says how many lines are committed.",
+	example: "edgeraft put door/front open\nedgeraft put temp/outside -5\nedgeraft put photo - < photo.jpg\nedgeraft put --if-index 0 lock mine      # only if there is no such key\nedgeraft put --ttl 30 motion/attic yes   # gone in 30 s unless put again\n" +
+		"edgeraft list --json | jq -c '.items[]' > keys.jsonl\nedgeraft put --lines < keys.jsonl",
 	define: func(fs *flag.FlagSet) action {
 		ifIndex, key := ifIndexFlag(fs), keyFlags(fs)
 		fence := defineFenceFlags(fs)
 		fs.BoolVar(&fence.Ephemeral, "ephemeral", false, "the key expires when --lock ends")
 		ttl := fs.String("ttl", "", "the key expires after this `TIME`, such as 60 (seconds), 12h or 1d")
+		byLine := linesFlag(fs, "key with its value, in JSON")
 		return func(ctx context.Context, inv *invocation) error {
 			if ifGiven(fs, "ttl", ttl) != nil && *ttl == "" {
 				inv.note("warning: --ttl is empty, so the key never expires")
+			}
+			switch {
+			case *byLine && *ifIndex != nil:
+				return usageError{"--if-index is for a single KEY"}
+			case *byLine:
+				return inv.putKeyLines(ctx, key, fence, *ttl)
+			case len(inv.args) < 2:
+				return usageError{"an argument is missing: edgeraft put KEY VALUE|-"}
 			}
 			value, err := inv.argOrInput(1)
 			if err != nil {

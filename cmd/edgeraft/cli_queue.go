@@ -104,7 +104,7 @@ func (inv *invocation) putLines(ctx context.Context, key *keyed, opts client.Job
 		stored = "committed or in the outbox"
 	}
 	noteOutbox := sync.OnceFunc(func() { inv.note("some lines go into the outbox; this device forwards them when it can") })
-	return inv.sendLines(ctx, inv.args[1:], key, stored, func(ctx context.Context, agent *client.Client, values [][]byte, read time.Time) error {
+	send := func(ctx context.Context, agent *client.Client, values [][]byte, read time.Time) error {
 		opts.Since = read
 		if viaOutbox {
 			queued, err := agent.PutJobsViaOutbox(ctx, name, values, opts)
@@ -117,7 +117,8 @@ func (inv *invocation) putLines(ctx context.Context, key *keyed, opts client.Job
 			_, err := keyed.PutJobs(ctx, name, values, opts)
 			return err
 		})
-	})
+	}
+	return inv.sendLines(ctx, inv.args[1:], key, lineUse{stored: stored, most: api.MaxBatch, send: send})
 }
 
 // changeOnce is change with a new idempotency key, unless the user has given one.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"text/tabwriter"
 	"time"
@@ -15,7 +16,12 @@ import (
 
 func printQueues(out io.Writer, queues []api.Queue) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "QUEUE\tWAITING\tRUNNING\tPAUSED\tFAILED\tSIZE\tSCHEDULED\tWORKERS\tOLDEST")
+	// The last column would only widen the status of a cluster without subscriptions.
+	subscribedHead := ""
+	if slices.ContainsFunc(queues, func(q api.Queue) bool { return q.Subscribed }) {
+		subscribedHead = "\tSUBSCRIBED"
+	}
+	fmt.Fprintln(table, "QUEUE\tWAITING\tRUNNING\tPAUSED\tFAILED\tSIZE\tSCHEDULED\tWORKERS\tOLDEST"+subscribedHead)
 	for _, q := range queues {
 		workers := strconv.Itoa(q.Workers)
 		oldest := jobTime(q.OldestMS)
@@ -23,8 +29,15 @@ func printQueues(out io.Writer, queues []api.Queue) {
 			workers = "?"
 			oldest = "?"
 		}
-		fmt.Fprintf(table, "%s\t%d\t%d\t%d\t%d\t%s\t%d\t%s\t%s\n",
+		fmt.Fprintf(table, "%s\t%d\t%d\t%d\t%d\t%s\t%d\t%s\t%s",
 			format.Printable(q.Name), q.Waiting, q.Running, q.Paused, q.Failed, format.Size(uint64(q.Bytes)), q.Scheduled, workers, oldest)
+		switch {
+		case q.Subscribed:
+			fmt.Fprint(table, "\tyes")
+		case subscribedHead != "":
+			fmt.Fprint(table, "\tno")
+		}
+		fmt.Fprintln(table)
 	}
 	_ = table.Flush() // out remembers its error
 }

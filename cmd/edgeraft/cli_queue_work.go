@@ -17,7 +17,7 @@ var queueWorkCommand = command{
 	details: "The command gets the value on standard input, and the variables EDGERAFT_QUEUE, EDGERAFT_JOB (the ID) and\n" +
 		"EDGERAFT_ATTEMPT. The job is done if the command exits with 0. Otherwise it is tried again after a pause.\n" +
 		"Start any number of workers, on any devices. Each has one job at a time. If its job is dropped, the command\n" +
-		"gets SIGTERM.\n" +
+		"gets SIGTERM. For a subscription, EDGERAFT_INDEX and the field index have the index of the proposed command.\n" +
 		"With --batch the command gets one JSON line for each job, with id and value (or value_base64), and only the\n" +
 		"variable EDGERAFT_QUEUE. If it fails, that counts against no job, and each of those jobs then comes alone.",
 	example: "edgeraft queue work water -- python3 water.py\nedgeraft queue work --max-time 5m print -- lp\nedgeraft queue work --batch 200 readings -- ./insert",

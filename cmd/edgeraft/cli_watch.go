@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -17,10 +18,12 @@ var watchCommand = command{
 	name: "watch", args: "[PREFIX]", max: 1, scope: scopeAgent, json: true,
 	summary: "print committed commands and changes as they happen, until Ctrl-C",
 	details: "If the agent restarts, the command waits for it and continues without a gap. With --current, the present keys come\n" +
-		"first. Use it also when older changes are no longer available. Without a leader, the command says so and waits.",
-	example: "edgeraft watch --current door/\nedgeraft watch --from 1 --json",
+		"first. Use it also when older changes are no longer available. Without a leader, the command says so and waits.\n" +
+		"With --json each line has a position, after which --from goes on. A watch that falls too far behind ends with an\n" +
+		"error. For commands that must arrive, use queue subscribe.",
+	example: "edgeraft watch --current door/\nedgeraft watch --commands --from oldest --json",
 	define: func(fs *flag.FlagSet) action {
-		from := fs.Uint64("from", 0, "the first `INDEX` to print (default: only new changes)")
+		from := fromFlag(fs)
 		cluster := fs.String("cluster-id", "", "refuse --from unless the cluster still has this `UUID`, which a recover changes")
 		prefix := prefixFlag(fs)
 		current := fs.Bool("current", false, "first the present keys, then every change")
@@ -28,16 +31,19 @@ var watchCommand = command{
 		stale := fs.Bool("stale", false, "begin at the state of this device, also without a leader")
 		giveUp := giveUpFlag(fs)
 		return func(ctx context.Context, inv *invocation) error {
-			if *current && *from > 0 {
+			if *current && *from != (client.WatchOptions{}) {
 				return usageError{"--current begins with the present keys; leave --from out"}
 			}
-			if *cluster != "" && *from == 0 {
+			if *cluster != "" && from.From == 0 {
 				return usageError{"--cluster-id says whose index --from is; give both"}
 			}
-			opts := client.WatchOptions{From: *from, Cluster: strings.ToLower(*cluster), Prefix: inv.prefix(prefix), Current: *current, Stale: *stale, Commands: *commands}
+			opts := client.WatchOptions{
+				From: from.From, Position: from.Position, Cluster: strings.ToLower(*cluster),
+				Prefix: inv.prefix(prefix), Current: *current, Stale: *stale, Commands: *commands,
+			}
 			return inv.follow(ctx, *giveUp, func(agent *client.Client, r client.Reconnect) error {
 				return agent.Follow(ctx, opts, r, func(e api.Event) error {
-					if e.Kind == api.KindCurrent && !inv.json {
+					if isMark := e.Kind == api.KindCurrent || e.Kind == api.KindProgress; isMark && !inv.json {
 						return nil
 					}
 					return inv.sayEvent(e, eventLine(e))
@@ -45,6 +51,23 @@ var watchCommand = command{
 			})
 		}
 	},
+}
+
+// fromFlag adds --from, which sets either From or Position of the result. The agent checks a position.
+func fromFlag(fs *flag.FlagSet) *client.WatchOptions {
+	start := new(client.WatchOptions)
+	fs.Func("from", "begin after this `POSITION`, at an index, or with oldest at the first that is kept (default: only new changes)", func(text string) error {
+		switch index, err := strconv.ParseUint(text, 10, 64); {
+		case text == api.Oldest || strings.Contains(text, "@"):
+			*start = client.WatchOptions{Position: text}
+		case err == nil && index > 0:
+			*start = client.WatchOptions{From: index}
+		default:
+			return errors.New("give the position of a line of watch --json, an index from 1 on, or oldest")
+		}
+		return nil
+	})
+	return start
 }
 
 // giveUpFlag adds --give-up, for commands that print a stream until Ctrl-C.

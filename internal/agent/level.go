@@ -41,5 +41,5 @@ func (a *agent) UseLevel(ctx context.Context, level int) error {
 	if a.locks.State().Level() >= level {
 		return nil
 	}
-	return a.raiseBehindBar(ctx)
+	return a.raiseBehindBar(ctx, level)
 }

@@ -178,8 +178,17 @@ func (p *Program) Propose(ctx context.Context, key string, command []byte, logge
 // Read calls f when the state of this device contains all commands that were acknowledged before the
 // call. The state does not change while f runs.
 func (p *Program) Read(ctx context.Context, f func()) error {
+	return p.read(ctx, f, func(_ *running, d *device) error { return d.server.Barrier(ctx) })
+}
+
+// ReadStale calls f when the state contains all commands that this device knows to be committed.
+func (p *Program) ReadStale(ctx context.Context, f func()) error {
+	return p.read(ctx, f, func(r *running, _ *device) error { return r.AwaitReplay(ctx) })
+}
+
+func (p *Program) read(ctx context.Context, f func(), await func(*running, *device) error) error {
 	return p.withDevice(ctx, func(r *running, d *device) error {
-		if err := d.server.Barrier(ctx); err != nil {
+		if err := await(r, d); err != nil {
 			return err
 		}
 		p.app.mu.RLock()

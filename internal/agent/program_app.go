@@ -36,6 +36,9 @@ func (a *agent) EncodeCommand(command []byte) []byte {
 	return encodeProgramCommand(command)
 }
 
+// HasOwnApp reports whether the commands from the socket go to the App of a program.
+func (a *agent) HasOwnApp() bool { return a.program != nil }
+
 // NeedsIndexPerCommand names the reader for which the commands of a batch would look like repetitions of the first.
 func (a *agent) NeedsIndexPerCommand() string {
 	switch {

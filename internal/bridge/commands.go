@@ -76,7 +76,7 @@ func (s *session) publishCommands(ctx context.Context) error {
 		at := s.position()
 		var err error
 		var batch uint64 // the last index that has several commands
-		watchErr := s.agent.Watch(ctx, client.WatchOptions{From: at.Next, Progress: true}, func(e api.Event) error {
+		watchErr := s.agent.Watch(ctx, client.WatchOptions{From: at.Next, Commands: true, Progress: true}, func(e api.Event) error {
 			if e.More && e.Kind == string(kv.EventCommand) {
 				batch = e.Index
 			}
@@ -85,6 +85,9 @@ func (s *session) publishCommands(ctx context.Context) error {
 		})
 		if err != nil {
 			return err
+		}
+		if client.Code(watchErr) == api.CodeCompacted {
+			s.leaveOut(s.position().Next, errOutrun)
 		}
 		s.setPosition(s.position().afterError(watchErr))
 		if s.position() != at {
@@ -99,6 +102,15 @@ func (s *session) publishCommands(ctx context.Context) error {
 // errBatch is why a batch is left out. Clients ignore an index that they know, so they would lose all commands but the
 // first without noticing.
 var errBatch = errors.New("it is a batch, which a device without bridge.propose has accepted; set that on all devices")
+
+var errOutrun = errors.New("it or a later one is no longer kept, because the broker was away or too slow")
+
+// leaveOut makes a finding of a command that MQTT clients do not get.
+func (s *session) leaveOut(index uint64, why error) {
+	s.tally.addUnpublished()
+	s.losses.addCommand(index, why, time.Now())
+	s.cfg.Log.Warn("the bridge leaves out a command", "index", index, "error", why)
+}
 
 // publishCommand moves the position past an event, and publishes the event if it is a command.
 func (s *session) publishCommand(ctx context.Context, e api.Event, inBatch bool) error {
@@ -117,9 +129,7 @@ func (s *session) publishCommand(ctx context.Context, e api.Event, inBatch bool)
 		err = s.broker.Publish(ctx, mqttcomms.Message{Topic: s.topics.of(levelCommands), Payload: toJSON(command)})
 	}
 	if inBatch || errors.Is(err, mqttcomms.ErrTooLarge) {
-		s.tally.addUnpublished()
-		s.losses.addCommand(e.Index, err, time.Now())
-		s.cfg.Log.Warn("the bridge leaves out a command", "index", e.Index, "error", err)
+		s.leaveOut(e.Index, err)
 	} else if err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ class _Fields(NamedTuple):
 class Item(_Fields):
     """A key with its value, a change of a key, or a command."""
 
-    position = ""  # in a stream: the place of the item with its cluster, for `commands(since=...)`
+    position = ""  # in a stream: the place after the item, for `commands(since=...)`
     age = 0.0  # in a stale read: the seconds since the device heard a leader
     no_leader = False  # in a stale read: the device hears none, so a newer value may exist
 
@@ -80,7 +80,10 @@ def to_item(event: Dict[str, Any]) -> Item:
     if "value_base64" in event:
         value = to_text(b64decode(event["value_base64"]))
     expires = event.get("expires_in_ms")
-    return Item(event.get("key", ""), value, event["index"], event.get("kind", "present"), expires / 1000 if expires else None)
+    item = Item(event.get("key", ""), value, event["index"], event.get("kind", "present"), expires / 1000 if expires else None)
+    if "position" in event:
+        item.position = event["position"]
+    return item
 
 
 def aged(item: Item, headers: Dict[str, str]) -> Item:

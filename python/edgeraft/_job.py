@@ -54,6 +54,7 @@ class JobInfo:
         self.queue: str = job["queue"]
         self.id: int = job["id"]
         self.state: str = job["state"]  # The state is scheduled, waiting, running, paused or failed.
+        self.index: int | None = job.get("index")  # For the job of a subscription, this is the index of its command.
         self.attempts: int = job.get("attempts", 0)
         self.device: str = job.get("device", "")
         self.error: str = job.get("error", "")  # This is the reason of the last attempt that failed.

@@ -1,42 +1,33 @@
 """The place of a watch in the log.
 
-The position `7@CLUSTER` is after index 7, and `7:2@CLUSTER` is after the first two commands of the batch at index 7.
+The agent gives each event a position, which is an opaque text. A reader may begin at one, and then goes on by index and cluster.
 
 The events of one index are handed out only when all have come, so a broken connection never splits a transaction. If events are
 gone, a watch of keys catches up from the present keys. A watch of commands raises an error, because nothing can stand in for a
-command. The exception is a watch from "oldest" that has seen no command yet, which skips ahead.
+command.
 """
 from __future__ import annotations
 
-import re
-from typing import Any, NamedTuple
+from typing import Any
 
 from ._item import Error, Item, to_item
 
 MARKS = ("current", "progress", "no_leader")
 OLDEST = "oldest"  # As `since`, this word stands for the oldest command that the agent has.
-POSITION = re.compile(r"(?P<index>[0-9]+)(?::(?P<commands>[1-9][0-9]*))?(?:@(?P<cluster>.*))?")
-
-
-class PartialBatch(NamedTuple):
-    """The batch in which a reader resumes. The agent sends the whole batch again."""
-
-    at: int  # This is the index of the batch.
-    commands: int  # The reader has had this many of its commands.
 
 
 class Position:
     """How far a reader of the log has come, over all its connections."""
 
     def __init__(self, since: int | str | None) -> None:
-        self.from_oldest = since == OLDEST  # This flag is cleared when the reader has seen a command.
-        parts = POSITION.fullmatch(str(0 if self.from_oldest else since or 0))
-        if not parts:
+        text = str(0 if since is None else since)
+        is_index = text.isascii() and text.isdigit()
+        if not (is_index or text == OLDEST or "@" in text):
             raise ValueError(f"since is an index, the position of an item or {OLDEST!r}, not {since!r}")
-        index = int(parts["index"])
-        self.cluster = parts["cluster"] or ""
-        self.partial_batch = PartialBatch(index, int(parts["commands"])) if parts["commands"] else None
-        self.last = index - 1 if self.partial_batch else index  # The reader has all events up to this index.
+        self.start = "" if is_index else text  # The agent finds this place. The field is cleared when an index is complete.
+        self.last = int(text) if is_index else 0  # The reader has all events up to this index.
+        self.cluster = ""
+        self.text = f"{text}@" if is_index else text  # This is the position of the last item.
         self.resyncs = since is None  # The present keys may make up for events that are gone.
         self.wants_present = self.resyncs  # While this flag is set, a connection begins with the present keys.
         self.known: set[str] = set()  # The reader takes these keys to exist, so a resync can tell which were deleted.
@@ -44,7 +35,7 @@ class Position:
 
     def query(self, prefix: str) -> dict[str, Any]:
         self.events = []
-        return {"prefix": prefix, "current": "true"} if self.wants_present else {"prefix": prefix, "from": self.last + 1}
+        return {"prefix": prefix, "current": "true"} if self.wants_present else {"prefix": prefix, "from": self.start or self.last + 1}
 
     def enter(self, cluster: str) -> bool:
         """Notes the cluster of a connection. Returns False if the connection is useless, because its indexes belong to another
@@ -74,14 +65,15 @@ class Position:
             items += [Item(key, "", event["index"], "delete") for key in sorted(gone)]
         self.last = event["index"]
         self.wants_present = False
-        self.from_oldest = self.from_oldest and not any(item.kind == "command" for item in items)
+        self.start = ""
+        self.text = event.get("position", "")
         if self.resyncs:
             for item in items:
                 (self.known.discard if item.kind in ("delete", "expire") else self.known.add)(item.key)
             self.known.discard("")  # Commands have the empty key.
         if kind in MARKS:
             items.append(Item("", "", self.last, kind))
-        return self._unseen([self._placed(item) for item in items])
+        return [self._placed(item) for item in items]
 
     def no_leader(self) -> Item:
         return self._placed(Item("", "", self.last, "no_leader"))
@@ -91,11 +83,9 @@ class Position:
         if error.code == "unknown_position":
             self._skip(error)
             self.last = 0
-        elif error.code == "compacted" and self.from_oldest:
-            self.last = max(self.last, error.resume_from - 1)
-        elif error.code == "compacted" and error.resume_from > self.last + 1:
+        elif error.code == "compacted":
             self._skip(error)
-        elif error.code == "stopping" and not self.events:
+        elif error.code == "stopping" and not self.events and not self.start:
             self.last = max(self.last, error.resume_from - 1)
 
     def _skip(self, error: Error) -> None:
@@ -104,21 +94,7 @@ class Position:
             raise error
         self.wants_present = True
 
-    def _unseen(self, items: list[Item]) -> list[Item]:
-        """Gives each command of a batch its own position, and leaves out the commands that the reader has had."""
-        commands = [item for item in items if item.kind == "command"]
-        for count, command in enumerate(commands[:-1], 1):
-            command.position = self._inside(PartialBatch(self.last, count))
-        if self.partial_batch and self.partial_batch.at == self.last and commands:
-            return commands[self.partial_batch.commands:]
-        return items
-
     def _placed(self, item: Item) -> Item:
-        if self.partial_batch and self.last < self.partial_batch.at:  # A mark has come before the rest of the batch.
-            item.position = self._inside(self.partial_batch)
-        else:
-            item.position = f"{self.last}@{self.cluster}"
+        """Gives the position of its index to an item that has none of its own, such as a present key."""
+        item.position = item.position or self.text
         return item
-
-    def _inside(self, batch: PartialBatch) -> str:
-        return f"{batch.at}:{batch.commands}@{self.cluster}"

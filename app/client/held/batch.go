@@ -23,7 +23,8 @@ type Batch struct {
 type BatchJob struct {
 	ID       uint64 // the same in each attempt
 	Value    []byte
-	Attempts int // 1 at the first
+	Attempts int    // 1 at the first
+	Index    uint64 // of the command, for the job of a subscription
 }
 
 // Complete says that all work on the batch is done, so it counts even if the context has ended.
@@ -48,7 +49,7 @@ func batchOf(s *session, jobs []api.Job) (Batch, error) {
 		if err != nil {
 			return Batch{}, err
 		}
-		b.Jobs = append(b.Jobs, BatchJob{ID: job.ID, Value: value, Attempts: job.Attempts})
+		b.Jobs = append(b.Jobs, BatchJob{ID: job.ID, Value: value, Attempts: job.Attempts, Index: job.Index})
 	}
 	return b, nil
 }

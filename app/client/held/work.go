@@ -40,7 +40,8 @@ var (
 type Job struct {
 	ID       uint64 // the same in each attempt
 	Value    []byte
-	Attempts int // 1 at the first
+	Attempts int    // 1 at the first
+	Index    uint64 // of the command, for the job of a subscription
 	// Fence holds while the worker's session does. Pass it to client.WithFence to store results.
 	Fence client.Fence
 
@@ -71,7 +72,7 @@ func Work(ctx context.Context, agent *client.Client, queue string, opts Options,
 	}
 	return opts.work(ctx, agent, take, func(ctx context.Context, b Batch) error {
 		only := b.Jobs[0]
-		return do(ctx, Job{ID: only.ID, Value: only.Value, Attempts: only.Attempts, Fence: b.Fence, session: b.session, complete: b.complete})
+		return do(ctx, Job{ID: only.ID, Value: only.Value, Attempts: only.Attempts, Index: only.Index, Fence: b.Fence, session: b.session, complete: b.complete})
 	})
 }
 

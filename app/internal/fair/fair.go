@@ -7,7 +7,7 @@
 // rule, because only the agent knows its callers, and members of every release must compute the same result for each
 // command. So the reserves lie within the hard limits. From lock.LevelBatches on, the hard limits of sessions, locks,
 // objects and queues are the released constants plus the reserves. These four reserves are therefore constants of the
-// format.
+// format. So is JobBytes, which the state machine applies to subscriptions, because it knows those users.
 //
 // # Users
 //

@@ -28,6 +28,7 @@ type task struct {
 type batchLine struct {
 	ID uint64 `json:"id"`
 	api.Bytes
+	Index uint64 `json:"index,omitempty"`
 }
 
 func (w Worker) forEachTask(ctx context.Context, opts held.Options, do func(context.Context, task) error) error {
@@ -44,10 +45,14 @@ func (w Worker) forEachTask(ctx context.Context, opts held.Options, do func(cont
 }
 
 func jobTask(job held.Job) task {
-	return task{
+	t := task{
 		name: fmt.Sprintf("job %d", job.ID), jobs: 1, attempt: job.Attempts, input: job.Value, fence: job.Fence, deadline: job.Deadline,
 		env: []string{"EDGERAFT_JOB=" + strconv.FormatUint(job.ID, 10), "EDGERAFT_ATTEMPT=" + strconv.Itoa(job.Attempts)},
 	}
+	if job.Index != 0 {
+		t.env = append(t.env, "EDGERAFT_INDEX="+strconv.FormatUint(job.Index, 10))
+	}
+	return t
 }
 
 func batchTask(batch held.Batch) (task, error) {
@@ -55,7 +60,7 @@ func batchTask(batch held.Batch) (task, error) {
 	lines := json.NewEncoder(&input)
 	lines.SetEscapeHTML(false)
 	for _, job := range batch.Jobs {
-		if err := lines.Encode(batchLine{job.ID, api.BytesOf(job.Value)}); err != nil {
+		if err := lines.Encode(batchLine{job.ID, api.BytesOf(job.Value), job.Index}); err != nil {
 			return task{}, fmt.Errorf("encode job %d: %w", job.ID, err)
 		}
 	}

@@ -45,7 +45,7 @@ func motionOf(q api.Queue) motion {
 
 // QueueIsFine reports whether a queue causes no finding.
 func QueueIsFine(q api.Queue) bool {
-	if q.Failed > 0 || q.Full {
+	if q.Failed > 0 || q.Full || q.Behind || q.Stuck != 0 {
 		return false
 	}
 	return motionOf(q) == moving
@@ -101,6 +101,10 @@ func queueFailed(f *Facts) (all []found) {
 func queueFull(f *Facts) (all []found) {
 	for _, q := range f.Status.Queues {
 		if !q.Full || f.isCrowdedOut(q) {
+			continue
+		}
+		if q.Subscribed {
+			all = append(all, fullSubscription(q))
 			continue
 		}
 		all = append(all, found{
