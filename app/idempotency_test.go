@@ -157,7 +157,7 @@ func TestKeysExpire(t *testing.T) {
 		t.Fatalf("%+v, %v", b, err)
 	}
 	_, watched := s.lines("/v1/watch?from=3")
-	if got, want := next(t, watched)+next(t, watched), `{"index":3,"term":3,"kind":"expire","key":"a"}`+"\n"+`{"index":4,"term":3,"kind":"expire","key":"b"}`+"\n"; got != want {
+	if got, want := next(t, watched)+next(t, watched), `{"index":3,"term":3,"kind":"expire","key":"a","position":"3@"}`+"\n"+`{"index":4,"term":3,"kind":"expire","key":"b","position":"4@"}`+"\n"; got != want {
 		t.Errorf("watched %s, want %s", got, want)
 	}
 }

@@ -14,7 +14,7 @@ import (
 
 // administratorPaths are for administrators, monitoring and supervisors. docs/openapi.yaml has all other paths.
 var administratorPaths = strings.Fields(`
-	/metrics /v1/access /v1/backup /v1/events /v1/history /v1/init /v1/invitation /v1/join /v1/probe /v1/recover /v1/restore
+	/metrics /v1/access /v1/backup /v1/events /v1/history /v1/init /v1/invitation /v1/join /v1/probe /v1/propose/room /v1/recover /v1/restore
 	/v1/shutdown /v1/transfer /v1/web /v1/services/{name}
 	/v1/members /v1/members/{name} /v1/members/{name}/demote /v1/members/{name}/drain /v1/members/{name}/lead
 	/v1/members/{name}/promote /v1/members/{name}/rename /v1/members/{name}/stolen

@@ -104,7 +104,7 @@ func TestGrantsOnTheRouteTable(t *testing.T) {
 		{access.Grant{Name: "other", Read: other, Write: other, Locks: other, Objects: other, Queues: other, Enqueue: other}, nil},
 		{access.Grant{Name: "read", Read: x}, []string{"GET /v1/kv/x"}},
 		{access.Grant{Name: "write", Write: x}, []string{"PUT /v1/kv/x", "DELETE /v1/kv/x", "POST /v1/txn"}},
-		{access.Grant{Name: "propose", Propose: true}, []string{"POST /v1/propose", "POST /v1/propose/batch"}},
+		{access.Grant{Name: "propose", Propose: true}, []string{"POST /v1/propose", "POST /v1/propose/batch", "GET /v1/propose/room"}},
 		{access.Grant{Name: "enqueue", Enqueue: x}, []string{"POST /v1/queues/x/put", "POST /v1/queues/x/put/batch"}},
 		{access.Grant{Name: "queue", Queues: x}, []string{
 			"GET /v1/queues/x", "POST /v1/queues/x/put", "POST /v1/queues/x/put/batch", "POST /v1/queues/x/take", "POST /v1/queues/x/done", "POST /v1/queues/x/fail",

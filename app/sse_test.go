@@ -26,9 +26,10 @@ func TestServerSentEvents(t *testing.T) {
 	s.call("PUT", "/v1/kv/a", "1")
 	s.call("POST", "/v1/txn", `{"then":[{"op":"put","key":"b","value":"2"},{"op":"delete","key":"a"}]}`)
 	s.server.Events.Publish(leaderEvent("b"), leaderEvent("a"), leaderEvent("b"))
-	const transaction = `data: {.*"key":"b".*}\n\nid: 2\ndata: {.*"delete".*}\n\n`
+	const transaction = `id: 2.1@\ndata: {.*"key":"b".*}\n\nid: 2@\ndata: {.*"delete".*}\n\n`
 	for name, c := range map[string]struct{ path, lastID, want string }{
-		"a transaction has one id":             {path: "/v1/watch?from=1", want: `id: 1\ndata: {.*"key":"a".*}\n\n` + transaction},
+		"a new watch has an id at once":        {path: "/v1/watch", want: `id: 2@\n\n`},
+		"each event has its position":          {path: "/v1/watch?from=1", want: `id: 1@\ndata: {.*"key":"a".*}\n\n` + transaction},
 		"Last-Event-ID overrides from":         {path: "/v1/watch?from=1", lastID: "1", want: transaction},
 		"a resumed watch gets no present keys": {path: "/v1/watch?current=true", lastID: "1", want: transaction},
 		"an invalid Last-Event-ID":             {path: "/v1/watch", lastID: "x", want: `{"error":.*Last-Event-ID.*\n`},
@@ -60,8 +61,7 @@ func TestEventIDsAcrossARecover(t *testing.T) {
 		cluster             raft.ClusterID
 		query, lastID, want string
 	}{
-		"a bare id before any recovery":            {cluster: first, lastID: "1", want: "id: 2\n"},
-		"progress names the cluster":               {cluster: first, query: "progress=true", lastID: "1", want: "id: 2@" + first.String() + "\n"},
+		"a bare id before any recovery":            {cluster: first, lastID: "1", want: "id: 2@" + first.String() + "\n"},
 		"an id of a later cluster":                 {cluster: first, lastID: "1@" + second.String(), want: refused},
 		"a bare id after a recovery":               {cluster: second, lastID: "1", want: refused},
 		"a bare id after a recovery, with current": {cluster: second, query: "current=true", lastID: "1", want: refused},
@@ -69,7 +69,7 @@ func TestEventIDsAcrossARecover(t *testing.T) {
 		"a new watch after a recovery":             {cluster: second, query: "from=1", want: "id: 1@" + second.String() + "\n"},
 		"an id of the recovered cluster":           {cluster: second, lastID: "1@" + second.String(), want: "id: 2@" + second.String() + "\n"},
 		"an id from before the second recovery":    {cluster: third, lastID: "1@" + second.String(), want: refused},
-		"an id with an empty cluster":              {cluster: third, lastID: "1@", want: "bad_request"},
+		"an id with an empty cluster":              {cluster: third, lastID: "1@", want: refused},
 	} {
 		s := serve(t, limits{}, historyBytes)
 		s.node.status.Cluster.ID = c.cluster.String()

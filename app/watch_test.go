@@ -119,7 +119,7 @@ func TestWatchWithoutFromShowsOnlyWhatIsNew(t *testing.T) {
 		t.Errorf("%v", head.header)
 	}
 	s.call("PUT", "/v1/kv/new", "<y>")
-	if got, want := next(t, r), `{"index":2,"term":3,"kind":"put","key":"new","value":"<y>"}`+"\n"; got != want {
+	if got, want := next(t, r), `{"index":2,"term":3,"kind":"put","key":"new","value":"<y>","position":"2@"}`+"\n"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
@@ -130,7 +130,7 @@ func TestStaleWatchFromTheFutureWaits(t *testing.T) {
 	for range 3 {
 		s.call("POST", "/v1/propose", "x")
 	}
-	if got, want := next(t, r), `{"index":3,"term":3,"kind":"command","value":"x"}`+"\n"; got != want {
+	if got, want := next(t, r), `{"index":3,"term":3,"kind":"command","value":"x","position":"3@"}`+"\n"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
@@ -138,7 +138,7 @@ func TestStaleWatchFromTheFutureWaits(t *testing.T) {
 func TestWatchOfWhatIsGone(t *testing.T) {
 	s := serve(t, limits{}, 2*(eventOverhead+1))
 	for range 5 {
-		s.call("POST", "/v1/propose", "x")
+		s.call("PUT", "/v1/kv/x", "")
 	}
 	err := s.client.Watch(t.Context(), client.WatchOptions{From: 2}, func(api.Event) error { return nil })
 	var answer *client.Error

@@ -134,6 +134,7 @@ paths:
     post:
       operationId: propose
       summary: Commit a command
+      description: While a subscription is full, the answer is `queue_full`, and nobody gets the command.
       parameters:
         - $ref: "#/components/parameters/idempotencyKey"
         - $ref: "#/components/parameters/keySince"
@@ -174,17 +175,16 @@ paths:
       operationId: watch
       summary: Stream changes and commands
       description: >-
-        To resume, give `cluster`, and as `from` the index after that of the last line that has no `more` and is neither `present` nor
-        `no_leader`. After `compacted` or `unknown_position`, begin anew with `current`.
+        To resume, give the last `position` that a line had as `from`. After `compacted` or `unknown_position`, begin anew with `current`.
       parameters:
         - $ref: "#/components/parameters/prefix"
         - name: from
           in: query
-          description: The first index. Without it, only new changes come.
-          schema: {type: integer, format: int64}
+          description: A position after which to go on, the first index, or `oldest`. Without it, only new changes come.
+          schema: {type: string}
         - name: cluster
           in: query
-          description: The ID of the cluster to which `from` belongs.
+          description: The ID of the cluster to which an index in `from` belongs.
           schema: {type: string}
         - name: current
           in: query
@@ -196,7 +196,7 @@ paths:
           schema: {type: boolean}
         - name: commands
           in: query
-          description: Only commands, from the newest 1 MiB of them. Not with `prefix` or `current`.
+          description: Only commands. Not with `prefix` or `current`.
           schema: {type: boolean}
         - $ref: "#/components/parameters/lastEventID"
         - $ref: "#/components/parameters/consistency"
@@ -574,6 +574,44 @@ paths:
         "200":
           description: The job waits again.
           content: {application/json: {schema: {$ref: "#/components/schemas/Empty"}}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /v1/queues/{name}/subscribe:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    post:
+      operationId: subscribe
+      summary: Make each later command also a job of this queue
+      description: Subscribing twice is harmless. Only the main socket has this call.
+      parameters:
+        - $ref: "#/components/parameters/idempotencyKey"
+        - $ref: "#/components/parameters/keySince"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The queue is subscribed.
+          headers:
+            Edgeraft-Index: {$ref: "#/components/headers/Index"}
+            Edgeraft-Repeated: {$ref: "#/components/headers/Repeated"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Subscription"}}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /v1/queues/{name}/unsubscribe:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    post:
+      operationId: unsubscribe
+      summary: End a subscription
+      description: The commands that the queue has stay until they are done or dropped. Only the main socket has this call.
+      parameters:
+        - $ref: "#/components/parameters/idempotencyKey"
+        - $ref: "#/components/parameters/keySince"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The queue gets no further commands.
+          headers:
+            Edgeraft-Index: {$ref: "#/components/headers/Index"}
+            Edgeraft-Repeated: {$ref: "#/components/headers/Repeated"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Subscription"}}}
         default: {$ref: "#/components/responses/Error"}
 
   /v1/queues/{name}/retry:
@@ -1250,6 +1288,7 @@ components:
         more: {type: boolean, description: Another line with this index follows.}
         expires_in_ms: {type: integer, format: int64}
         cluster: {type: string}
+        position: {type: string, description: "An opaque text for `from`. The kinds `present` and `no_leader` have none."}
     Lock:
       type: object
       required: [name, state, since_ms]
@@ -1290,6 +1329,15 @@ components:
         oldest_ms: {type: integer, format: int64, description: "The age of the oldest job that is waiting, running or paused."}
         still_ms: {type: integer, format: int64, description: "The time for which there have been such jobs, and no present worker has begun or finished one."}
         running_ms: {type: integer, format: int64, description: The longest time for which a worker has had its present job.}
+        subscribed: {type: boolean, description: Each command becomes a job of this queue.}
+        behind: {type: boolean, description: The subscription has used half of its room.}
+        stuck: {type: integer, format: int64, description: The ID of the job whose command holds the queue because it keeps failing.}
+    Subscription:
+      type: object
+      required: [index, commands]
+      properties:
+        index: {type: integer, format: int64, description: "The commands after this index become jobs of the queue, or no longer do."}
+        commands: {type: integer, format: int64, description: The number of commands that the queue has.}
     Queues:
       type: object
       required: [queues]
@@ -1305,6 +1353,7 @@ components:
         state: {type: string, enum: [waiting, running, paused, failed, scheduled, outbox]}
         value: {type: string}
         value_base64: {type: string, format: byte}
+        index: {type: integer, format: int64, description: "For the job of a subscription, the index of its command."}
         attempts: {type: integer, format: int64, description: How often it was handed out.}
         receipt: {type: integer, format: int64, description: Names this attempt. Only /take gives it.}
         last: {type: integer, format: int64, description: "In the first job of a batch, the ID of the last. Give it back with `done`."}
@@ -1433,7 +1482,8 @@ components:
         locks: {type: array, items: {$ref: "#/components/schemas/Lock"}, description: "The locks, sorted by name. They include free ones for which a program waits."}
         services: {type: array, items: {$ref: "#/components/schemas/Service"}, nullable: true, description: "The services, sorted by name. They include the programs under plain locks."}
         objects: {type: array, items: {$ref: "#/components/schemas/Object"}, description: "The replicated objects, sorted by name."}
-        queues: {type: array, items: {$ref: "#/components/schemas/Queue"}, description: The queues that have jobs.}
+        queues: {type: array, items: {$ref: "#/components/schemas/Queue"}, description: The queues that have jobs or are subscribed.}
+        watches_outrun: {type: integer, format: int64, description: The number of watches on this device that have missed commands or changes.}
         outbox: {$ref: "#/components/schemas/Outbox"}
         traffic: {$ref: "#/components/schemas/Traffic"}
         mqtt: {$ref: "#/components/schemas/MQTT"}

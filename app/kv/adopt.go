@@ -52,8 +52,8 @@ func (s *Store) Adopt(data []byte, taken raft.Time, e raft.Entry) error {
 		fresh.set(key, it)
 	}
 	fresh.applied = e.Index
-	fresh.recent = s.recent
-	fresh.trail = Trail{Replaced: e.Index, LastCommand: s.trail.LastCommand}
+	fresh.recent = s.recentAfterAdopt(e.Index)
+	fresh.trail = Trail{Replaced: e.Index, LastCommand: fresh.recent.last()}
 	s.replace(fresh)
 	return nil
 }

@@ -1,5 +1,7 @@
 package kv
 
+import "github.com/edgeraft/edgeraft/raft"
+
 // The rules in this file are frozen, because the entries of earlier levels must replay with the results that they once had.
 
 // LevelFences is the level of the cluster from which a Store applies fenced commands, and writes snapshots of
@@ -26,3 +28,11 @@ func (s *Store) knowsFences() bool { return s.LockLevel() >= LevelFences }
 func (s *Store) knowsBatches() bool { return s.LockLevel() >= LevelBatches }
 
 func (s *Store) storesTrail() bool { return s.LockLevel() >= LevelTrail }
+
+// recentAfterAdopt has no commands below LevelTrail.
+func (s *Store) recentAfterAdopt(at raft.Index) recent {
+	if !s.storesTrail() {
+		return recent{floor: at + 1}
+	}
+	return s.recent
+}

@@ -179,7 +179,8 @@ func TestBatchesOfCommandsLeaveTheHistoryWhole(t *testing.T) {
 }
 
 func TestStoredBytesWithBatches(t *testing.T) {
-	d := newestDevice(t)
+	d := deviceWithWorkerRules(t)
+	d.apply(lock.Raise(lock.LevelBatches))
 	h := d.session()
 	var got strings.Builder
 	record := func(command []byte, err error) { fmt.Fprintf(&got, "%x =%x\n", command, d.apply(command, err)) }

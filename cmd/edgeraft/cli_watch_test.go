@@ -143,9 +143,15 @@ func TestWatchResumes(t *testing.T) {
 			[]string{
 				present(7, "a") + current(40) + `{"error":{"code":"compacted","message":"too slow","resume_from":90}}` + "\n",
 				present(60, "b") + current(95),
+				`{"index":50,"kind":"command","value":"open"}` + "\n" + `{"index":96,"kind":"command","value":"later"}` + "\n",
 			},
-			[]string{"current=true", "current=true", "from=96"},
-			"7  present  a = v\n60  present  b = v\n95  delete  a\n",
+			[]string{"current=true", "current=true", "commands=true&consistency=stale&from=41", "from=96"},
+			"7  present  a = v\n50  command  open\n60  present  b = v\n95  delete  a\n",
+		}, {
+			"inside a batch, after the agent has stopped before the rest", "--from 5:2@c",
+			[]string{`{"error":{"code":"stopping","message":"the agent is stopping","resume_from":5}}` + "\n", event(5, "c", false)},
+			[]string{"from=5%3A2%40c", "from=5%3A2%40c", "from=6"},
+			"5  put  c = v\n",
 		}, {
 			"because it was slow, but the agent has the rest", "--from 5",
 			[]string{

@@ -97,6 +97,11 @@ func (c *openAPIChecker) queues() {
 	}
 	c.ok("GET /v1/queues", "")
 	c.ok("GET /v1/queues/water", "")
+	c.ok("POST /v1/queues/door/subscribe", "")
+	c.ok("POST /v1/propose", "open")
+	c.ok("GET /v1/queues/door", "")
+	c.ok("GET /v1/queues", "")
+	c.ok("POST /v1/queues/door/unsubscribe", "")
 	c.ok(take, "")
 	c.ok(water+"/put?attempts=1", "\xff")
 	c.ok(water+"/put", "bed 3")

@@ -47,39 +47,20 @@ class TestPosition(unittest.TestCase):
         self.assertEqual(p.query("")["from"], 5)
         self.assertEqual(self.items(p, event(5, "put", "a", more=True), event(5, "put", "b")), [("put", "a", 5), ("put", "b", 5)])
 
-    def test_a_reader_resumes_inside_a_batch(self):
-        def read(position, *events):
-            return [(item.value or item.kind, item.position) for e in events for item in position.take(e)]
-
-        batch = [event(5, "command", value="a", more=True), event(5, "command", value="b", more=True), event(5, "command", value="c")]
-        log = [*batch, event(6, "command", value="d", more=True), event(6, "command", value="e")]
-        expected = [("a", "5:1@one"), ("b", "5:2@one"), ("c", "5@one"), ("d", "6:1@one"), ("e", "6@one")]
-        self.assertEqual(read(Position("4@one"), *log), expected)
-        for had, (_, since) in enumerate(expected, 1):
-            p = Position(since)
-            self.assertEqual(read(p, *(e for e in log if e["index"] >= p.last + 1)), expected[had:])
-
+    def test_a_reader_keeps_its_position_until_an_index_is_complete(self):
         p = Position("5:1@one")
-        self.assertEqual(read(p, event(4, "current"), *batch[:2], event(0, "no_leader")), [("current", "5:1@one"), ("no_leader", "5:1@one")])
-        self.assertEqual(p.query("")["from"], 5)  # the connection has ended inside the batch
-        self.assertEqual(read(p, *batch, event(5, "progress")), [*expected[1:3], ("progress", "5@one")])
-        self.assertRaises(edgeraft.Error, Position("5:1@one").interrupted, edgeraft.Error("compacted", "", resume_from=6))
-        for mistake in "5:@one", "5:0@one", "5:1:1", "-1":
+        self.assertEqual(p.take(event(5, "command", value="b", more=True, position="5:2@one")), [])
+        p.interrupted(edgeraft.Error("stopping", "", resume_from=5))
+        self.assertEqual((p.query("")["from"], p.no_leader().position), ("5:1@one", "5:1@one"))
+        p.take(event(5, "command", value="b", more=True, position="5:2@one"))
+        self.assertEqual([item.position for item in p.take(event(5, "command", value="c", position="5@one"))], ["5:2@one", "5@one"])
+        self.assertEqual(p.query("")["from"], 6)
+        for mistake in "5:1", "newest", "-1", "":
             self.assertRaises(ValueError, Position, mistake)
 
     def test_nothing_makes_up_for_commands(self):
-        p = Position(4)
-        p.interrupted(edgeraft.Error("compacted", "", resume_from=5))
-        with self.assertRaises(edgeraft.Error):
-            p.interrupted(edgeraft.Error("compacted", "", resume_from=6))
-
-    def test_the_oldest_commands_begin_anywhere_and_then_miss_none(self):
-        p = Position("oldest")
-        p.interrupted(edgeraft.Error("compacted", "", resume_from=20))
-        self.assertEqual(p.query("")["from"], 20)
-        p.take(event(21, "command"))
-        with self.assertRaises(edgeraft.Error):
-            p.interrupted(edgeraft.Error("compacted", "", resume_from=30))
+        for since in 4, "oldest", "5:1@one":
+            self.assertRaises(edgeraft.Error, Position(since).interrupted, edgeraft.Error("compacted", "", resume_from=6))
 
     def test_another_cluster_has_another_log(self):
         p = Position(None)
