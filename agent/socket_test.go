@@ -46,6 +46,9 @@ func TestProposeAtSocket(t *testing.T) {
 			t.Fatalf("%q: the watch ended with %v", c.command, err)
 		}
 	}
+	if _, err := p.socket.Subscribe(s.ctx, "door"); client.Code(err) != api.CodeConflict {
+		t.Errorf("a subscription, which would get none of the App's commands: %v", err)
+	}
 	if _, err := p.socket.ProposeBatch(s.ctx, [][]byte{{'a'}, {'b'}}); client.Code(err) != api.CodeTooLarge {
 		t.Errorf("a batch, whose commands would share an index: %v", err)
 	}

@@ -64,6 +64,15 @@ func (g *gateway) hearsNoLeader() bool {
 	return !heard || ago >= g.LeaderSilence
 }
 
+// knowsNoLeader is hearsNoLeader, and is also true as soon as the device has given its leader up.
+func (g *gateway) knowsNoLeader(ctx context.Context) bool {
+	if g.hearsNoLeader() {
+		return true
+	}
+	status, err := g.Node.Status(ctx)
+	return err != nil || status.Cluster.Leader == ""
+}
+
 // confirm waits for a linearizable read, for a limited time.
 func (g *gateway) confirm(ctx context.Context) error {
 	// A device that is catching up needs longer for a read than it takes to notice a lost leader.

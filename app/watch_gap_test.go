@@ -200,8 +200,9 @@ func TestPresentKeysStandInForNoCommand(t *testing.T) {
 }
 
 func TestStaleWatchIsCurrentOnlyWithALeader(t *testing.T) {
-	for _, progress := range []string{"", "&progress=true"} {
+	for progress, contact := range map[string]*time.Duration{"": nil, "&progress=true": nil, "&progress=false": new(time.Duration)} {
 		s := serve(t, limits{}, historyBytes)
+		s.node.contact = contact // with a contact, the device has only just given its leader up
 		s.call("PUT", "/v1/kv/valve", "open")
 		s.node.fail(fmt.Errorf("read: %w", raft.ErrNoLeader))
 		_, r := s.lines("/v1/watch?current=true&consistency=stale" + progress)

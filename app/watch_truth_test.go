@@ -44,6 +44,7 @@ func TestWatchBeginsAtTheClustersPresent(t *testing.T) {
 		t.Run("watch"+query, func(t *testing.T) {
 			s := serve(t, limits{}, historyBytes)
 			s.node.contact = new(time.Duration)
+			s.node.status.Cluster.Leader = "a"
 			s.server.Node = lagging{s.node, func() { s.call("PUT", "/v1/kv/valve", "shut") }}
 			s.call("PUT", "/v1/kv/valve", "open")
 			head, r := s.lines("/v1/watch" + query)

@@ -25,15 +25,15 @@ func jointCluster(t *testing.T) *harness.Cluster {
 	return c
 }
 
-// raiseEntry is what `log dump` shows for the entry that raises the level.
-var raiseEntry = fmt.Sprint("members need level ", lock.KnownLevel())
+// raiseEntry returns what `log dump` shows for the entry that raises the level.
+func raiseEntry(level int) string { return fmt.Sprint("members need level ", level) }
 
-// awaitNewRules reads the log, because a call that needs the new rules would itself try to bring them.
-func awaitNewRules(a *harness.Agent) {
+// awaitLevel reads the log, because a call that needs the new rules would itself try to bring them.
+func awaitLevel(a *harness.Agent, level int) {
 	a.T.Helper()
 	lab.Eventually(a.T, "the level has risen", 2*time.Minute*harness.Slowness, func() error {
 		dump, err := a.CLI("", "log", "dump")
-		return cmp.Or(err, harness.Lacking(dump, raiseEntry))
+		return cmp.Or(err, harness.Lacking(dump, raiseEntry(level)))
 	})
 }
 
@@ -48,7 +48,7 @@ func TestNewClusterHasAllRulesWhileADeviceIsOff(t *testing.T) {
 			c := form(t)
 			one := c.Agents[0]
 			off := c.Agents[2]
-			awaitNewRules(one)
+			awaitLevel(one, lock.KnownLevel())
 			off.AwaitCLI("list")
 			off.Proc.Terminate(time.Minute)
 			c.AwaitLeader(c.Others(off))
@@ -67,18 +67,17 @@ func TestLevelRisesOnceAllMembersCanFollow(t *testing.T) {
 	upgraded.AwaitFinding("older_rules", off.Name())
 	backup := upgraded.Path("backup")
 	upgraded.MustDecide(t, "backup", backup)
-	for _, refused := range [][]string{{"queue", "put", testQueue, "refused"}, {"restore", "--yes", backup}} {
-		upgraded.Fails(refused, harness.ExitNo, api.CodeUpgradeNeeded, "no word from "+off.Name())
-	}
+	upgraded.Fails([]string{"queue", "put", testQueue, "refused"}, harness.ExitNo, api.CodeUpgradeNeeded, "no word from "+off.Name())
+	upgraded.Fails([]string{"restore", "--yes", backup}, harness.ExitNo, api.CodeUpgradeNeeded)
 	sendsLines(upgraded, numbers(1, 3), "queue", "put", "--outbox", testQueue)
 	upgraded.AwaitFinding("outbox_stuck")
-	if strings.Contains(released.Must("log", "dump"), raiseEntry) {
+	if strings.Contains(released.Must("log", "dump"), raiseEntry(lock.LeastLevel)) {
 		t.Fatal("the level has risen while a member is off")
 	}
 
 	off.Start()
 	for _, a := range c.Agents {
-		awaitNewRules(a)
+		awaitLevel(a, lock.LeastLevel)
 		awaitQueue(a, api.Queue{Waiting: 3})
 	}
 
@@ -87,4 +86,17 @@ func TestLevelRisesOnceAllMembersCanFollow(t *testing.T) {
 	upgraded.Release = released.Release
 	upgraded.Start()
 	awaitQueue(upgraded, api.Queue{Waiting: 3})
+
+	// Subscriptions need all members, and then the way back is barred.
+	upgraded.Upgrade()
+	off.Upgrade()
+	off.AwaitCLI("list")
+	upgraded.AwaitCLI("list")
+	upgraded.Fails([]string{"queue", "subscribe", "door"}, harness.ExitNo, api.CodeUpgradeNeeded, released.Name())
+	lastRelease := released.Release
+	released.Upgrade()
+	upgraded.AwaitCLI("queue", "subscribe", "door")
+	released.Proc.Terminate(time.Minute)
+	released.Release = lastRelease
+	released.Expect(harness.ExitNo, "version", "run")
 }

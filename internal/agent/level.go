@@ -18,6 +18,8 @@ func (a *agent) raiseLevel(ctx context.Context) error {
 		if a.UseLevel(ctx, lock.KnownLevel()) == nil {
 			return nil
 		}
+		// A member of the last release may be in the way, and can follow this far. The next round repeats a failure.
+		_ = a.UseLevel(ctx, lock.LeastLevel)
 		select {
 		case <-changed:
 			pause = judgeOften

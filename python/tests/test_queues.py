@@ -39,6 +39,32 @@ class TestQueues(OwnAgentTest):
             self.assertIsNone(worker.get(0.01))
         self.assertEqual((self.er.queues(), self.sessions.qsize()), ([], 1))
 
+    def test_a_subscriber_gets_each_command(self):
+        self.er.propose("before")
+        began = self.queue.subscribe()
+        index = self.er.propose_batch(["open", "close"])
+        self.assertGreater(index, began)
+        with self.queue.worker() as worker:
+            with self.assertRaises(OSError), next(worker):
+                raise OSError("jammed")
+            self.assertEqual(self.queue.retry(), 1)
+            with next(worker) as job:
+                self.assertEqual((job.value, job.index, job.attempts), ("open", index, 2))
+        self.assertEqual([(queue.name, queue.subscribed) for queue in self.er.queues()], [(self.name, True)])
+
+        async def main():
+            queue = self.aer.queue(self.name)
+            self.assertEqual(await queue.unsubscribe(), 1)
+            await queue.subscribe()
+
+        asyncio.run(main())
+        self.assertEqual(self.queue.unsubscribe(), 1)
+        self.assertRaises(edgeraft.NotFound, self.queue.unsubscribe)
+        with self.er.commands(since="oldest") as commands:
+            first = next(item for item in commands if item.value == "open")
+        with self.er.commands(since=first.position) as commands:
+            self.assertEqual(next(commands).value, "close")
+
     def test_batches(self):
         self.check_batches_come_in_order()
         self.check_jobs_of_a_failed_batch_come_alone()
