@@ -33,6 +33,7 @@ type Result struct {
 	Locks                                LockStats
 	Objects                              ObjectStats
 	Queues                               QueueStats
+	Subscriptions                        SubscriptionStats
 	Violation                            *Violation
 }
 

@@ -26,7 +26,7 @@
 //
 // There are other campaigns for foundings (founding_campaign.go), for locks
 // (locks_campaign.go), for replicated objects (objects_campaign.go), for queues
-// (queues_campaign.go), and for
+// (queues_campaign.go), for subscriptions (subscriptions_campaign.go), and for
 // recoveries from a lost majority (rescue_campaign.go). The last one has two
 // clusters on one network, each with its own invariants.
 //

@@ -27,7 +27,8 @@ type profile struct {
 	shortLog      bool // the limit of the log is so low that writers wait for a member that catches up
 	rollCall      int  // Config.RollCallTicks
 
-	queues bool // a run with locks also has a queue
+	queues   bool // a run with locks also has a queue
+	reserved int  // bytes of the state that its queues cannot use
 }
 
 // shortLogSeed gives the choice of a short log its own random stream.

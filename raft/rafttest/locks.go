@@ -35,8 +35,9 @@ type lockWorld struct {
 	misjudges   bool                  // each device seems to be off
 	newest      map[string]raft.Index // the highest token with which a program has run
 	lostAt      map[string]Time
-	boots       map[*Node]uint64              // boot counters of the operating systems
-	judgeEntry  func(*lockDevice, raft.Entry) // may be nil
+	boots       map[*Node]uint64 // boot counters of the operating systems
+	// judgeEntry gets each applied entry and its result. It may be nil.
+	judgeEntry func(*lockDevice, raft.Entry, []byte)
 }
 
 // LockStats has the statistics of a run with locks.
@@ -111,7 +112,7 @@ func (w *lockWorld) open(n *Node) App {
 func (d *lockDevice) Apply(e raft.Entry) []byte {
 	result := d.App.Apply(e)
 	if d.world.judgeEntry != nil {
-		d.world.judgeEntry(d, e)
+		d.world.judgeEntry(d, e, result)
 	}
 	return result
 }

@@ -35,6 +35,8 @@ func (b bug) run() func(seed uint64, trace int) Result {
 		return runObjects
 	case b.queues:
 		return runQueues
+	case b.subscriptions:
+		return runSubscriptions
 	}
 	return run
 }
@@ -92,7 +94,7 @@ func TestCatch(t *testing.T) {
 		t.Logf("bug %q, seed %d: %v", *oneBug, *oneSeed, run(*oneSeed, *traced).Violation)
 		return
 	}
-	for _, kind := range []bug{{}, {foundings: true}, {rescues: true}, {locks: true}, {objects: true}, {queues: true}} {
+	for _, kind := range []bug{{}, {foundings: true}, {rescues: true}, {locks: true}, {objects: true}, {queues: true}, {subscriptions: true}} {
 		kind.seeds = 30
 		if c := catch(kind, nil); c.seeds > 0 {
 			t.Fatalf("seed %d fails without any bug switched on: %s", c.first, c.invariants())

@@ -35,6 +35,8 @@ type bug struct {
 	objects bool
 	// queues: the campaign of queues must find the bug.
 	queues bool
+	// subscriptions: the campaign of subscriptions must find the bug.
+	subscriptions bool
 }
 
 // hunk replaces lines of one file.
@@ -129,6 +131,10 @@ func (b *bug) read(line string) (err error) {
 		return err
 	case key == "queues":
 		b.queues = true
+		b.seeds, err = strconv.ParseUint(rest, 10, 32)
+		return err
+	case key == "subscriptions":
+		b.subscriptions = true
 		b.seeds, err = strconv.ParseUint(rest, 10, 32)
 		return err
 	case key == "scene":

@@ -1,6 +1,7 @@
 package rafttest
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -66,14 +67,13 @@ func (s *QueueStats) add(o QueueStats) {
 // RunQueues runs one seed of a cluster with a queue (package app/queue). In the first phase there are random faults,
 // jobs fail, and workers stall and die. In the second phase there are no faults, and each acknowledged job must get done.
 func RunQueues(seed uint64, trace int) (QueueStats, *Violation) {
-	p := lockProfile(NewRand(seed ^ queuesSeed))
-	p.tight = false // commands are too large for the low limits
-	p.every *= 10
-	p.queues = true
-	w := &queueWorld{lockWorld: newLockWorld(seed, trace, p), lives: map[raft.Index]*life{}}
+	w := newQueueWorld(seed, trace, lockProfile(NewRand(seed^queuesSeed)))
 	if w.rng.Chance(800) {
 		w.timed = w.rng.Chance(600)
-		w.raise(lock.LevelWorkers + w.rng.Intn(2))
+		w.raise(lock.LevelWorkers+w.rng.Intn(2), func(at raft.Index) {
+			w.judged = at
+			w.judgeEntry = w.judgeState
+		})
 	}
 	for _, n := range w.Nodes {
 		n.SetClock(1000)
@@ -82,15 +82,10 @@ func RunQueues(seed uint64, trace int) (QueueStats, *Violation) {
 		}
 		w.tend(n)
 		for range 1 + w.rng.Intn(2) {
-			w.addWorker(n)
+			w.addWorker(workerSetup{n: n, queue: queueName, judge: w, lingers: 700})
 		}
 	}
-	w.setNet()
-	w.planFault()
-	w.planMembership()
-	if p.snapshots {
-		w.planSnapshot()
-	}
+	w.planFaults()
 	w.planPut()
 	w.planRetry()
 	w.RunFor(2 * faultyTicks)
@@ -102,8 +97,25 @@ func RunQueues(seed uint64, trace int) (QueueStats, *Violation) {
 	return w.counts, w.Failed()
 }
 
+func newQueueWorld(seed uint64, trace int, p profile) *queueWorld {
+	p.tight = false // commands are too large for the low limits
+	p.every *= 10
+	p.queues = true
+	return &queueWorld{lockWorld: newLockWorld(seed, trace, p), lives: map[raft.Index]*life{}}
+}
+
+func (w *queueWorld) planFaults() {
+	w.setNet()
+	w.planFault()
+	w.planMembership()
+	if w.profile.snapshots {
+		w.planSnapshot()
+	}
+}
+
 // stackQueues layers the App as the agent does, in a cluster that has always had the level of queues.
 func (w *lockWorld) stackQueues(keys *kv.Store) (*lock.App, *queue.App) {
+	keys.Reserve(w.profile.reserved)
 	locks, queues := queue.WithLocks(keys, keys)
 	raise, err := lock.Raise(lock.LevelQueues)
 	if err != nil {
@@ -114,17 +126,16 @@ func (w *lockWorld) stackQueues(keys *kv.Store) (*lock.App, *queue.App) {
 }
 
 // raise brings the cluster to a level at some early time, when it may have jobs already.
-func (w *queueWorld) raise(level int) {
+func (w *queueWorld) raise(level int, then func(at raft.Index)) {
 	w.After(1+w.rng.Intn(50), func() {
 		w.submit(w.Nodes[w.rng.Intn(len(w.Nodes))], w.encoded(lock.Raise(level)), func(r *envelope.Result) {
 			if r == nil {
-				w.raise(level)
+				w.raise(level, then)
 				return
 			}
 			w.tracked = true
 			w.batched = level >= lock.LevelBatches
-			w.judged = r.Index
-			w.judgeEntry = w.judgeState
+			then(r.Index)
 		})
 	})
 }
@@ -217,9 +228,9 @@ func (w *queueWorld) retry(c queue.Command) {
 	})
 }
 
-// change proposes a command for the queue. then gets nil if it is not known to be committed.
+// change proposes a command, by default for queueName. then gets nil if it is not known to be committed.
 func (w *queueWorld) change(n *Node, key string, c queue.Command, then func(*queue.Result)) {
-	c.Queue = queueName
+	c.Queue = cmp.Or(c.Queue, queueName)
 	command := w.encoded(envelope.Variant(key, 0, w.encoded(c.Encode()), c.Essence()))
 	w.callWith(w.rng, n, command, func(r *envelope.Result) {
 		if r == nil {

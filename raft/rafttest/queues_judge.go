@@ -1,6 +1,7 @@
 package rafttest
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -73,8 +74,33 @@ func (w *queueWorld) handedOut(j *queue.Job, asked Time) {
 	}
 }
 
-// begins judges the two times of a job by the clock of the world.
-func (w *queueWorld) begins(j *queue.Job) {
+func (w *queueWorld) isBad(j queue.Job) bool { return w.recordOf(&j).bad }
+
+func (w *queueWorld) begins(jobs []queue.Job) {
+	for _, j := range jobs {
+		w.judgeTimes(&j)
+	}
+}
+
+func (w *queueWorld) ends(jobs []queue.Job, verdict queue.Kind) {
+	for _, j := range jobs {
+		if r := w.recordOf(&j); verdict == queue.Done {
+			r.worked = true
+		} else if len(jobs) == 1 {
+			r.failed = true
+		}
+	}
+}
+
+func (w *queueWorld) acknowledged(jobs []queue.Job) {
+	for _, j := range jobs {
+		r := w.recordOf(&j)
+		r.doneAt = cmp.Or(r.doneAt, w.clock.now)
+	}
+}
+
+// judgeTimes judges the two times of a job that begins, by the clock of the world.
+func (w *queueWorld) judgeTimes(j *queue.Job) {
 	r := w.recordOf(j)
 	r.begun = true
 	due := r.putAt + Time(r.put.After)
@@ -94,7 +120,7 @@ func (w *queueWorld) begins(j *queue.Job) {
 }
 
 // judgeState judges the jobs after an entry, on the first device that applies it.
-func (w *queueWorld) judgeState(d *lockDevice, e raft.Entry) {
+func (w *queueWorld) judgeState(d *lockDevice, e raft.Entry, _ []byte) {
 	if e.Index <= w.judged {
 		return
 	}

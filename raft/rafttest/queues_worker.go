@@ -1,7 +1,6 @@
 package rafttest
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -11,10 +10,35 @@ import (
 	"github.com/edgeraft/edgeraft/app/queue"
 )
 
+// workJudge sees each step of the attempts at the jobs of a queue.
+type workJudge interface {
+	// handedOut gets a job for which a worker has asked at a time.
+	handedOut(j *queue.Job, asked Time)
+	begins(jobs []queue.Job)
+	// isBad reports whether a job makes its attempt fail.
+	isBad(j queue.Job) bool
+	// ends gets the jobs of an attempt that is done or has failed, before the worker reports that.
+	ends(jobs []queue.Job, verdict queue.Kind)
+	// acknowledged gets the jobs whose Done the cluster has accepted.
+	acknowledged(jobs []queue.Job)
+}
+
+// workerSetup is the part of a worker that outlasts its process.
+type workerSetup struct {
+	w     *queueWorld
+	n     *Node
+	queue string
+	judge workJudge
+	// lingers is the chance, in thousandths, that the work needs another step.
+	lingers int
+	single  bool // it asks for no batches
+	// heedsLease makes it give back a job that it could not begin within its lease, as package held does.
+	heedsLease bool
+}
+
 // queueWorker is a program that follows the rules of the socket for workers. It outlasts restarts of its agent.
 type queueWorker struct {
-	w *queueWorld
-	n *Node
+	workerSetup
 
 	session  lock.Held // without a token while the worker has none
 	leaseEnd Time
@@ -25,8 +49,9 @@ type queueWorker struct {
 	reported Time       // when the last attempt was settled
 }
 
-func (w *queueWorld) addWorker(n *Node) {
-	p := &queueWorker{w: w, n: n}
+func (w *queueWorld) addWorker(setup workerSetup) {
+	setup.w = w
+	p := &queueWorker{workerSetup: setup}
 	w.workers = append(w.workers, p)
 	p.step()
 }
@@ -36,19 +61,10 @@ func (p *queueWorker) works() bool {
 }
 
 func (p *queueWorker) has(job queue.Job) bool {
-	return slices.ContainsFunc(p.jobs, func(own queue.Job) bool { return own.ID == job.ID })
+	return slices.ContainsFunc(p.jobs, func(own queue.Job) bool { return own.Queue == job.Queue && own.ID == job.ID })
 }
 
-func (p *queueWorker) hasBadJob() bool {
-	return slices.ContainsFunc(p.jobs, func(j queue.Job) bool { return p.w.recordOf(&j).bad })
-}
-
-// eachRecord changes what is known of each job in hand.
-func (p *queueWorker) eachRecord(change func(*jobRecord)) {
-	for _, j := range p.jobs {
-		change(p.w.recordOf(&j))
-	}
-}
+func (p *queueWorker) hasBadJob() bool { return slices.ContainsFunc(p.jobs, p.judge.isBad) }
 
 // mishap is true by chance, in thousandths, while there are faults.
 func (p *queueWorker) mishap(chance int) bool { return !p.w.ending && p.w.rng.Chance(chance) }
@@ -73,7 +89,7 @@ func (p *queueWorker) step() {
 	switch {
 	case p.calling || p.n.core == nil:
 	case p.mishap(10), p.begun && p.hasBadJob() && p.mishap(200): // the process dies, and a new one starts
-		*p = queueWorker{w: w, n: p.n}
+		*p = queueWorker{workerSetup: p.workerSetup}
 	case p.jobs != nil:
 		p.work()
 	case p.session.Token == 0:
@@ -84,8 +100,8 @@ func (p *queueWorker) step() {
 }
 
 func (p *queueWorker) take() {
-	prospect, take := queueAgentOf(p.n).witness.Prospect(queueName, p.session, p.n.core.ClusterTime())
-	if p.w.batched {
+	prospect, take := queueAgentOf(p.n).witness.Prospect(p.queue, p.session, p.n.core.ClusterTime())
+	if p.w.batched && !p.single {
 		take.Batch = uint64(p.w.rng.Intn(6))
 	}
 	if prospect.Ready > 0 || prospect.Unlisted {
@@ -101,13 +117,13 @@ func (p *queueWorker) begin() {
 	case p.jobs[0].Within != 0 && !agent.clocks.IsAhead(p.jobs[0].Deadline, p.n.now()):
 		p.verdict = queue.Expire
 		p.w.counts.Late++
+	case p.heedsLease && p.w.clock.now >= p.leaseEnd:
+		p.verdict = queue.Return
 	case p.mishap(50): // the process has died meanwhile
-		*p = queueWorker{w: p.w, n: p.n, calling: p.calling}
+		*p = queueWorker{workerSetup: p.workerSetup, calling: p.calling}
 	default:
 		p.begun = true
-		for _, j := range p.jobs {
-			p.w.begins(&j)
-		}
+		p.judge.begins(p.jobs)
 	}
 }
 
@@ -148,11 +164,11 @@ func (p *queueWorker) renew() {
 			return
 		}
 		p.leaseEnd = max(p.leaseEnd, asked+p.n.real(w.ttl*8/10))
-		if job := locksOf(p.n).queues.Prospect(queueName, session.Token, 0).Job; job != nil && p.jobs == nil && asked > p.reported {
+		if job := locksOf(p.n).queues.Prospect(p.queue, session.Token, 0).Job; job != nil && p.jobs == nil && asked > p.reported {
 			p.jobs = locksOf(p.n).queues.Batch(*job)
 			queueAgentOf(p.n).witness.Sends(*job)
 			for _, j := range p.jobs {
-				w.handedOut(&j, asked)
+				p.judge.handedOut(&j, asked)
 			}
 		}
 		w.worksAlone(p)
@@ -163,18 +179,16 @@ func (p *queueWorker) renew() {
 func (p *queueWorker) work() {
 	switch {
 	case p.verdict != 0:
-	case !p.begun || p.mishap(700):
+	case !p.begun || p.mishap(p.lingers):
 		return
 	case p.hasBadJob(), p.mishap(250):
 		p.verdict = queue.Fail
-		if len(p.jobs) == 1 {
-			p.eachRecord(func(r *jobRecord) { r.failed = true })
-		}
+		p.judge.ends(p.jobs, p.verdict)
 	case p.mishap(250):
 		p.verdict = queue.Return
 	default:
 		p.verdict = queue.Done
-		p.eachRecord(func(r *jobRecord) { r.worked = true })
+		p.judge.ends(p.jobs, p.verdict)
 	}
 	report := queue.Command{Kind: p.verdict, ID: p.jobs[0].ID, Receipt: p.jobs[0].Receipt}
 	if p.verdict == queue.Done && len(p.jobs) > 1 {
@@ -184,7 +198,7 @@ func (p *queueWorker) work() {
 		if r.Outcome == queue.JobLost {
 			p.w.counts.Overtaken++
 		} else if p.verdict == queue.Done {
-			p.eachRecord(func(r *jobRecord) { r.doneAt = cmp.Or(r.doneAt, p.w.clock.now) })
+			p.judge.acknowledged(p.jobs)
 		}
 		p.jobs = nil
 		p.begun = false
@@ -196,6 +210,7 @@ func (p *queueWorker) work() {
 // change calls answered if the command is known to be committed. Sometimes a copy of it arrives much later.
 func (p *queueWorker) change(c queue.Command, answered func(queue.Result)) {
 	w := p.w
+	c.Queue = p.queue
 	p.calling = true
 	w.change(p.n, "", c, func(r *queue.Result) {
 		p.calling = false

@@ -8,10 +8,11 @@ const (
 	defaultSeeds  = 40
 	seedsPerScene = 4
 
-	defaultFoundings = 100
-	defaultRescues   = 40
-	defaultLocks     = 20
-	defaultQueues    = 4
-	defaultObjects   = 15
-	directedRuns     = 12 // per situation with locks
+	defaultFoundings     = 100
+	defaultRescues       = 40
+	defaultLocks         = 20
+	defaultQueues        = 4
+	defaultSubscriptions = 3
+	defaultObjects       = 15
+	directedRuns         = 12 // per situation with locks
 )
