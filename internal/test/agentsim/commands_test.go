@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -16,6 +17,7 @@ type commandsJudge struct {
 	mu      sync.Mutex
 	batches map[string][]string // by their first command
 	indexes map[string]uint64   // the same, for those that are known to be committed
+	refused []string            // the first commands of those that a subscription has refused
 	watches []commandWatch
 }
 
@@ -25,13 +27,16 @@ type commandWatch struct {
 	shown       map[uint64][]string
 }
 
-func (j *commandsJudge) newBatch(size int) (commands [][]byte) {
+// commandName returns a command without its padding.
+func commandName(command string) string { return strings.TrimRight(command, " ") }
+
+func (j *commandsJudge) newBatch(size, padding int) (commands [][]byte) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	var texts []string
 	for i := range size {
 		texts = append(texts, fmt.Sprint("command", len(j.batches), ".", i))
-		commands = append(commands, []byte(texts[i]))
+		commands = append(commands, []byte(texts[i]+strings.Repeat(" ", padding)))
 	}
 	j.batches[texts[0]] = texts
 	return commands
@@ -48,13 +53,25 @@ func (j *commandsJudge) committed(first string, index uint64) error {
 	return nil
 }
 
-// check demands that each watch has shown each batch of its range whole, in order, and once.
+func (j *commandsJudge) refuse(first string) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.refused = append(j.refused, first)
+}
+
+// check demands that each watch has shown each batch of its range whole, in order, and once. Nobody may have seen a
+// refused batch.
 func (j *commandsJudge) check() error {
 	for _, w := range j.watches {
 		for index, shown := range w.shown {
 			if err := j.committed(shown[0], index); err != nil {
 				return err
 			}
+		}
+	}
+	for _, first := range j.refused {
+		if index := j.indexes[first]; index != 0 {
+			return fmt.Errorf("%s was refused, and has the index %d", first, index)
 		}
 	}
 	for first, index := range j.indexes {
@@ -68,21 +85,30 @@ func (j *commandsJudge) check() error {
 }
 
 func (p *program) proposeBatch() {
-	commands := p.w.commands.newBatch(oneOf(p.dice, 1, 3, 40))
+	_ = p.propose(p.w.commands.newBatch(oneOf(p.dice, 1, 3, 40), 0))
+}
+
+func (p *program) propose(commands [][]byte) error {
+	first := commandName(string(commands[0]))
 	var applied api.Applied
-	err := p.call(fmt.Sprintf("proposes %d from %s", len(commands), commands[0]), func(ctx context.Context) (any, error) {
+	err := p.call(fmt.Sprintf("proposes %d from %s", len(commands), first), func(ctx context.Context) (any, error) {
 		err := p.client.Retry(ctx, client.Key{}, func(ctx context.Context, keyed *client.Client) (err error) {
 			applied, err = keyed.ProposeBatch(ctx, commands)
 			return err
 		})
 		return applied.Index, err
 	})
-	if err != nil {
-		return
+	if client.Code(err) == api.CodeQueueFull {
+		p.w.count("judged: refused commands")
+		p.w.commands.refuse(first)
 	}
-	if err := p.w.commands.committed(string(commands[0]), applied.Index); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := p.w.commands.committed(first, applied.Index); err != nil {
 		p.w.violate("%v", err)
 	}
+	return nil
 }
 
 // followCommands resumes after each interruption, also after a power cut.

@@ -7,8 +7,8 @@
 // broker (network_test.go), and decide what a card keeps in a power cut (card_test.go).
 //
 // A seed plays some rounds (sim_test.go). In each, programs on all devices use keys, watches, transactions, locks,
-// commands, queues and the outbox, while faults strike (faults_test.go) and an operator changes the members (operator_test.go).
-// Then the cluster is left quiet, perhaps with some faults in place. The judges demand:
+// commands, queues, subscriptions and the outbox, while faults strike (faults_test.go) and an operator changes the members
+// (operator_test.go). Then the cluster is left quiet, perhaps with some faults in place. The judges demand:
 //
 //   - The calls on keys are linearizable, and watches deliver their changes in that order (keys_test.go).
 //   - Transactions keep the sum of some accounts (bank_test.go).
@@ -16,6 +16,8 @@
 //   - A watch that resumes shows each batch of commands whole, in order, and once (commands_test.go).
 //   - Each acknowledged job is done, has one ID, and is not handed out again afterwards. A batch is stored whole, and
 //     after a bad job or a dying worker its jobs come alone and without blame (jobs_test.go).
+//   - A subscriber gets each command that was committed during its subscriptions, and no other, in order and without a
+//     gap. Its workers are slow, fail and die, and one attempt runs at a time (subscribers*_test.go).
 //   - If the status of a quiet cluster has settled on "fine", a write and a read through each member succeed. A write
 //     then also outlasts a short gap in all connections, and a power cut of all devices. A device that has lost
 //     its log takes its old place (quiet_test.go).

@@ -155,24 +155,29 @@ func (p *program) work() {
 	}
 }
 
-// take returns one job, or a batch.
-func (p *program) take(session api.Lock) (taken []api.Job, err error) {
-	err = p.call("takes jobs", func(ctx context.Context) (_ any, err error) {
-		if p.place%3 == 0 {
+// takeFrom returns one job, or a batch.
+func (p *program) takeFrom(queue string, session api.Lock, most int, wait time.Duration) (taken []api.Job, err error) {
+	err = p.call("takes jobs of "+queue, func(ctx context.Context) (_ any, err error) {
+		if most == 1 {
 			var one *api.Job
-			if one, err = p.client.TakeJob(ctx, queueName, session.Name, session.Token, time.Second/2); one != nil {
+			if one, err = p.client.TakeJob(ctx, queue, session.Name, session.Token, wait); one != nil {
 				taken = []api.Job{*one}
 			}
 		} else {
-			taken, err = p.client.TakeJobs(ctx, queueName, session.Name, session.Token, 20, time.Second/2)
+			taken, err = p.client.TakeJobs(ctx, queue, session.Name, session.Token, most, wait)
 		}
 		var shown []string
 		for _, j := range taken {
-			shown = append(shown, fmt.Sprint(j.ID, "=", *j.Value))
+			shown = append(shown, fmt.Sprintf("%d=%.20s", j.ID, *j.Value))
 		}
 		return shown, err
 	})
 	return taken, err
+}
+
+// report tells the agent of an attempt. The first job stands for all.
+func (p *program) report(what string, taken []api.Job, send func(context.Context, api.Job) error) error {
+	return p.call(fmt.Sprintf("%s %.20s", what, *taken[0].Value), func(ctx context.Context) (any, error) { return "done", send(ctx, taken[0]) })
 }
 
 // judgeTaken judges the jobs for which a worker has asked at a time.
@@ -200,13 +205,17 @@ func isBad(j api.Job) bool { return j.ID%50 == 0 && j.Attempts <= 2 }
 // doJobs reports whether the worker goes on.
 func (p *program) doJobs(session api.Lock) bool {
 	asked := time.Now()
-	taken, err := p.take(session)
+	most := 20
+	if p.place%3 == 0 {
+		most = 1
+	}
+	taken, err := p.takeFrom(queueName, session, most, time.Second/2)
 	if err != nil || len(taken) == 0 {
 		return err == nil
 	}
 	p.judgeTaken(taken, asked)
 	report := func(what string, send func(context.Context, api.Job) error) bool {
-		return p.call(what+" "+*taken[0].Value, func(ctx context.Context) (any, error) { return "done", send(ctx, taken[0]) }) == nil
+		return p.report(what, taken, send) == nil
 	}
 	recordAll := func(change func(*job)) {
 		for _, j := range taken {
@@ -227,14 +236,19 @@ func (p *program) doJobs(session api.Lock) bool {
 	return true
 }
 
-// drainJobs lets one worker do what is left in the queue and in the outboxes.
+// drainJobs lets one worker for each queue do what is left there and in the outboxes.
 func (w *world) drainJobs() {
 	busy, stop := context.WithCancel(context.Background())
-	var worker sync.WaitGroup
-	defer worker.Wait()
+	var workers sync.WaitGroup
+	defer workers.Wait()
 	defer stop()
-	p := &program{device: oneOf(w.dice, w.all...), dice: newDice(w.seed, 3), busy: busy}
-	worker.Go(func() { p.repeat((*program).work, time.Second) })
+	p := w.loneProgram(busy, 3)
+	workers.Go(func() { p.repeat((*program).work, time.Second) })
+	for i, s := range w.subscribers {
+		s.work = time.Millisecond
+		p := w.loneProgram(busy, 10+i)
+		workers.Go(func() { p.repeat(func(p *program) { p.consumeFrom(s) }, 10*time.Millisecond) })
+	}
 	w.await("all jobs are done", w.recoveryTime(), func() error {
 		for _, d := range w.all {
 			s := d.status()

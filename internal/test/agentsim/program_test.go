@@ -24,6 +24,8 @@ type program struct {
 	busy context.Context
 	// life ends with the power of the boot in which the present step began.
 	life context.Context
+	// inRound is false after the faults, when a worker that fails or dies would only cost time.
+	inRound bool
 }
 
 // programs has one step of each program, and the longest pause between two steps. Each device runs them all.
@@ -42,6 +44,8 @@ var programs = []struct {
 	{(*program).putJobs, 2 * time.Second},
 	{(*program).putJobsViaOutbox, 2 * time.Second},
 	{(*program).work, 200 * time.Millisecond},
+	{(*program).changeSubscription, 15 * time.Second},
+	{(*program).consume, 3 * time.Second},
 }
 
 // startPrograms returns a function that ends the programs. Each finishes its present call.
@@ -51,7 +55,7 @@ func (w *world) startPrograms(round int) (end func()) {
 	for _, d := range w.all {
 		for kind, x := range programs {
 			id := (round*maxDevices+d.place)*len(programs) + kind
-			p := &program{device: d, id: id, dice: newDice(w.seed, uint64(100+id)), busy: busy}
+			p := &program{device: d, id: id, dice: newDice(w.seed, uint64(100+id)), busy: busy, inRound: true}
 			running.Go(func() { p.repeat(x.step, x.pause) })
 		}
 	}
@@ -59,6 +63,12 @@ func (w *world) startPrograms(round int) (end func()) {
 		stop()
 		running.Wait()
 	}
+}
+
+// loneProgram returns a program outside of the rounds, on any device. stream chooses its dice, and is 3 to 99.
+func (w *world) loneProgram(busy context.Context, stream int) *program {
+	d := oneOf(w.dice, w.all...)
+	return &program{device: d, dice: newDice(w.seed, uint64(stream)), busy: busy, life: d.powered()}
 }
 
 func (p *program) repeat(step func(*program), pause time.Duration) {

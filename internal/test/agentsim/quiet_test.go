@@ -197,6 +197,12 @@ func (w *world) converge() {
 	w.note("THE FAULTS END")
 	w.repairAll()
 	w.await("all devices are members", 2*w.recoveryTime(), func() error { return w.operator.gather(w.all) })
+	w.subscribeAll()
+	if w.seed%enoughSeeds == 1 { // the large state takes seconds
+		w.holdProducerBack()
+		w.drainJobs()
+	}
+	w.proposeLast()
 	w.drainJobs()
 	w.await("all devices have the same state", w.recoveryTime(), func() error {
 		want, index, err := w.all[0].staleKeys("")

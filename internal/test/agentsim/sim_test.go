@@ -31,6 +31,8 @@ var expected = []string{
 	"faults: a card lost flushed writes", "judged: a status of fine", "judged: events of watches", "judged: jobs",
 	"judged: jobs in an outbox", "judged: lone boots", "judged: lost logs", "judged: renewals of locks", "judged: transfers",
 	"judged: commands of watches", "judged: jobs of broken batches",
+	"judged: commands of subscribers", "judged: repetitions for subscribers", "judged: refused commands", "subscribers: dead workers",
+	"subscribers: failed attempts", "subscribers: subscribes with commands left", "subscribers: unsubscribes with commands left",
 	"judged: writes through a gap", "members: added", "members: demoted", "members: removed", "members: renamed",
 }
 
@@ -70,7 +72,7 @@ func runSeed(t *testing.T, seed uint64) counts {
 	if err := w.keys.Check(); err != nil { // its timeout needs the real clock
 		w.violations = append(w.violations, err.Error())
 	}
-	if err := w.commands.check(); err != nil {
+	if err := w.checkCommands(); err != nil {
 		w.violations = append(w.violations, err.Error())
 	}
 	if w.failed() || *showAll {

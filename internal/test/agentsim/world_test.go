@@ -55,6 +55,8 @@ type world struct {
 	locks    locksJudge
 	jobs     jobsJudge
 	commands commandsJudge
+
+	subscribers []*subscriber
 }
 
 func newWorld(seed uint64, dir string) *world {
@@ -66,6 +68,7 @@ func newWorld(seed uint64, dir string) *world {
 	w.operator = operator{w: w, dice: newDice(seed, 2)}
 	w.jobs.jobs = map[string]*job{}
 	w.commands = commandsJudge{batches: map[string][]string{}, indexes: map[string]uint64{}}
+	w.subscribers = newSubscribers(seed)
 	for place := range w.devices {
 		w.all = append(w.all, w.newDevice(place))
 	}
