@@ -8,6 +8,7 @@
 #   bench/queue.sh -bench Batches/neighbour    the time of another program's put beside a stream
 #   bench/queue.sh -bench Batches/stream       wear and memory over a million readings; -readings N changes that number
 #   bench/queue.sh -bench Batches/wear         the wear without batches, and that of the outbox
+#   bench/queue.sh -bench Subscribers          commands a second with and without subscribers
 set -euo pipefail
 cd "$(dirname "$0")"
 

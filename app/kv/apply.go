@@ -21,7 +21,7 @@ func (s *Store) Apply(e raft.Entry) []byte {
 		events, result = s.applyCommand(e)
 		change.Events = append(change.Events, events...)
 	}
-	s.trail.Note(change)
+	s.noteInTrail(change)
 	s.mu.Unlock()
 	s.observe(change)
 	return result

@@ -36,3 +36,12 @@ func (s *Store) recentAfterAdopt(at raft.Index) recent {
 	}
 	return s.recent
 }
+
+// noteInTrail keeps nothing that a snapshot of version 2 would lose, so that all devices reach LevelTrail with the same
+// Trail. A new cluster skips those levels, and has its Trail from the first entry on.
+func (s *Store) noteInTrail(c Change) {
+	s.trail.Note(c)
+	if s.knowsFences() && !s.storesTrail() {
+		s.trail = Trail{Replaced: c.Index, LastCommand: s.trail.LastCommand}
+	}
+}

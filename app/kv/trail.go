@@ -20,7 +20,7 @@ const anyEnding = "\x00"
 // Trail remembers where changes have happened after the changes themselves are gone. A watch that resumes can thus tell
 // whether it has missed anything. A Trail may report a change that never happened, but it overlooks none.
 //
-// No result of a command depends on it, so the devices need not have the same one. The zero value has seen no change.
+// No result of a command depends on it. The zero value has seen no change.
 type Trail struct {
 	// Replaced is the last index up to which any key may have changed, as by the restore of a backup.
 	Replaced raft.Index

@@ -7,7 +7,7 @@ import "github.com/edgeraft/edgeraft/raft"
 // about each attempt at the job, whereas a batch that fails counts against no job.
 func (j Job) mustRunAlone() bool {
 	if j.isCommand() {
-		return j.Failures > 0 || j.Returns >= suspectAt
+		return j.Failures > 0 || j.Returns >= aloneAt
 	}
 	hasStrictOption := j.Ordered || j.Within != 0 || j.MaxFailures == 1
 	return j.Attempts > 0 || hasStrictOption
@@ -20,6 +20,9 @@ func (a *App) collectBatch(w worker, o offer, most int) []Job {
 	batch := a.jobs.at(w.queue, o.job)
 	if batch[0].mustRunAlone() {
 		return batch
+	}
+	if batch[0].Returns >= inPartsAt {
+		most = min(most, partJobs)
 	}
 	size := len(batch[0].Value)
 	for _, turn := range o.next {
@@ -46,7 +49,7 @@ func (a *App) collectBatch(w worker, o offer, most int) []Job {
 func (a *App) requeueBatch(batch []Job, hasFailed bool) {
 	for i, j := range batch {
 		if j.isCommand() {
-			j = j.afterBatch(hasFailed)
+			j = j.afterBatch(len(batch), hasFailed)
 		}
 		batch[i] = j.waitingAfresh()
 	}

@@ -72,8 +72,8 @@
 // either commands or the jobs of puts, and never both.
 //
 // Commands have their own rules for order, blame and batches (front.go). A worker gets the first commands, and only while
-// none is running or paused. No command is set aside. After a batch has failed, or was interrupted twice, its commands
-// come alone until one of them fails.
+// none is running or paused. No command is set aside. The commands of a batch that is not done come in smaller parts,
+// and then alone, until one of them fails.
 //
 // # Times
 //

@@ -10,9 +10,13 @@ import (
 // the first jobs of such a queue are ever running or paused. The caller of each method of App holds mu.
 
 const (
-	// suspectAt is the number of Returns from which a command comes alone, because it may be why its batch was not done.
-	// A batch that was interrupted once comes again as a batch, since the usual cause is the restart of its worker.
-	suspectAt = 2
+	// A batch that is not done raises the Returns of its commands, because any of them may be the cause. From inPartsAt on
+	// they come in parts of up to partJobs, and from aloneAt on one by one. The parts find a bad command, or get over a
+	// passing failure, in tens of attempts where single ones would need a thousand. A batch that was interrupted once comes
+	// again whole, since the usual cause is the restart of its worker.
+	inPartsAt = 2
+	aloneAt   = 3
+	partJobs  = 32
 	// stuckAfter is the number of failures from which a command needs a person. A plain job is set aside after as many.
 	stuckAfter = 5
 )
@@ -36,12 +40,15 @@ func (t *jobTable) front(queue string) Job {
 	return Job{}
 }
 
-// afterBatch returns a command whose batch has ended without a Done.
-func (j Job) afterBatch(hasFailed bool) Job {
-	if hasFailed {
-		j.Returns = suspectAt
-	} else {
+// afterBatch returns a command whose batch of so many jobs has ended without a Done.
+func (j Job) afterBatch(jobs int, hasFailed bool) Job {
+	switch {
+	case !hasFailed:
 		j.Returns++
+	case jobs > partJobs:
+		j.Returns = inPartsAt
+	default:
+		j.Returns = aloneAt
 	}
 	return j
 }

@@ -88,7 +88,7 @@ type Progress struct {
 	Failures    uint16
 	MaxFailures uint16
 	// Returns counts how often the job went back unfinished and without a failure, up to freeReturns. A Retry resets
-	// it. For a command it also counts the batches that were not done: see suspectAt.
+	// it. For a command it also counts the batches that were not done: see inPartsAt.
 	Returns uint8
 	// Token is that of the lock under which the job was last taken. It stays after the attempt.
 	Token raft.Index

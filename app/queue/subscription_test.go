@@ -134,13 +134,15 @@ func TestFailingCommandHoldsItsQueueAndBatchesResume(t *testing.T) {
 	d.takesBatch(other, 4, "c d e")
 }
 
-func TestInterruptedBatchComesAgainOnce(t *testing.T) {
-	d := subscribedDevice(t, "a b c")
-	h := d.session()
-	d.end(Return, d.takesBatch(h, 9, "a b c"))
-	d.takesBatch(h, 9, "a b c")
-	d.release(h)
-	d.takesBatch(d.session(), 9, "a")
+func TestUnfinishedBatchComesInSmallerParts(t *testing.T) {
+	commands := func(n int) string { return strings.TrimSpace(strings.Repeat("c ", n)) }
+	for kind, sizes := range map[Kind][]int{Fail: {100, partJobs, 1}, Return: {100, 100, partJobs, 1}} {
+		d := subscribedDevice(t, commands(100))
+		h := d.session()
+		for _, size := range sizes {
+			d.end(kind, d.takesBatch(h, 100, commands(size)))
+		}
+	}
 }
 
 // If the Done removed b and c, the second worker would apply a after them, and they would not come again.
