@@ -1,6 +1,10 @@
 package queue
 
-import "github.com/edgeraft/edgeraft/raft"
+import (
+	"slices"
+
+	"github.com/edgeraft/edgeraft/raft"
+)
 
 // mustRunAlone reports whether a waiting job may not be part of a batch. A job that was handed out before may be the
 // reason why its batch was not done, and only a single attempt can show that. The strict options promise something
@@ -24,6 +28,9 @@ func (a *App) collectBatch(w worker, o offer, most int) []Job {
 	if batch[0].Returns >= inPartsAt {
 		most = min(most, partJobs)
 	}
+	x := a.jobs.queues[w.queue]
+	othersRun := len(x.byState[Running]) > 0
+	batch = slices.Grow(batch, min(most, len(o.next)))
 	size := len(batch[0].Value)
 	for _, turn := range o.next {
 		// The IDs in a batch must ascend, because the index lists a worker's jobs by ID, and a Done names the batch by
@@ -36,7 +43,7 @@ func (a *App) collectBatch(w worker, o offer, most int) []Job {
 		if j.mustRunAlone() || size > MaxBatchBytes {
 			break
 		}
-		if a.jobs.queues[w.queue].holdsBack(turn) || !a.canBeTaken(w.queue, offer{job: turn, aliveAfter: a.aliveAfter(w, turn)}) {
+		if x.holdsBack(turn) || (othersRun && !a.canBeTaken(w.queue, offer{job: turn, aliveAfter: a.aliveAfter(w, turn)})) {
 			break
 		}
 		batch = append(batch, j)

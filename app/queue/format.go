@@ -2,7 +2,6 @@ package queue
 
 import (
 	"encoding/binary"
-	"slices"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/raft/wire"
@@ -44,7 +43,9 @@ func queueKeys(queue string) string { return jobKeys + queue + "/" }
 func jobKey(queue string, id uint64) string { return numberedKey(jobKeys, queue, id) }
 
 func numberedKey(prefix, queue string, number uint64) string {
-	return string(binary.BigEndian.AppendUint64([]byte(prefix+queue+"/"), number))
+	var digits [idBytes]byte
+	binary.BigEndian.PutUint64(digits[:], number)
+	return prefix + queue + "/" + string(digits[:])
 }
 
 func splitKey(prefix, key string) (queue string, number uint64, ok bool) {
@@ -76,47 +77,61 @@ func (t *Terms) version() byte {
 	return withDeadline
 }
 
-// header returns the fields of a fixed size that a version stores, or nil for an unknown version.
-func (j *Job) header(version byte) []any {
+// header passes the fields of a fixed size that a version stores, in their order. It reports false for an unknown version.
+func (j *Job) header(c *fieldCodec, version byte) bool {
+	c.u8((*uint8)(&j.State))
+	c.u32(&j.Attempts)
+	c.u16(&j.Failures)
+	c.u16(&j.MaxFailures)
+	c.u8(&j.Returns)
+	c.u64((*uint64)(&j.Token))
+	c.u64((*uint64)(&j.Receipt))
+	c.u64((*uint64)(&j.Due))
+	c.raw(j.Worker[:])
 	switch version {
 	case withoutTerms:
-		return []any{&j.Progress}
-	case withSince:
-		return []any{&j.Progress, &j.Ordered, &j.Since}
-	case withDeadline:
-		return []any{&j.Progress, &j.Ordered, &j.Since, &j.Within, &j.Deadline}
+	case withSince, withDeadline:
+		c.flag(&j.Ordered)
+		c.u64((*uint64)(&j.Since))
+		if version == withDeadline {
+			c.u64((*uint64)(&j.Within))
+			c.u64((*uint64)(&j.Deadline.Clock))
+			c.u64((*uint64)(&j.Deadline.Time))
+		}
 	case withIndex:
-		return []any{&j.Progress, &j.Since, &j.Index}
+		c.u64((*uint64)(&j.Since))
+		c.u64((*uint64)(&j.Index))
+	default:
+		return false
 	}
-	return nil
+	return true
 }
 
 func (j Job) encode() []byte {
-	head := []byte{j.version(), byte(len(j.Reason))}
-	for _, field := range j.header(j.version()) {
-		head = appendFixed(head, field)
-	}
-	return slices.Concat(head, []byte(j.Reason), j.Value)
+	var c fieldCodec
+	j.header(&c, j.version())
+	stored := make([]byte, 0, 2+c.at+len(j.Reason)+len(j.Value))
+	stored = append(append(stored, j.version(), byte(len(j.Reason))), c.buffer[:c.at]...)
+	return append(append(stored, j.Reason...), j.Value...)
 }
 
 // decodeJob decodes a stored job. It reports false if the key is not that of a job, or the value is absent or invalid.
 func decodeJob(key string, stored []byte) (Job, bool) {
 	queue, id, isJob := splitKey(jobKeys, key)
-	if !isJob {
+	if !isJob || len(stored) == 0 {
 		return Job{}, false
 	}
 	j := Job{Queue: queue, ID: id}
 	r := wire.Reader{Rest: stored}
 	version := r.Byte()
 	reasonBytes := int(r.Byte())
-	for _, field := range j.header(version) {
-		if _, err := binary.Decode(r.Take(binary.Size(field)), binary.BigEndian, field); err != nil {
-			return Job{}, false
-		}
-	}
+	c := fieldCodec{reading: true}
+	copy(c.buffer[:], r.Rest)
+	knownVersion := j.header(&c, version)
+	r.Take(c.at)
 	j.hasTerms = version != withoutTerms
 	j.Reason = string(r.Take(reasonBytes))
 	j.Value = r.Rest
 	knownState := j.State >= Waiting && j.State <= Scheduled
-	return j, !r.Failed && knownState
+	return j, !r.Failed && knownVersion && knownState
 }

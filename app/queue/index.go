@@ -12,7 +12,7 @@ import (
 type queueIndex struct {
 	// byState lists each job exactly once. See placeOf for the order.
 	byState [Scheduled + 1]places
-	// byTurn lists the waiting jobs by their turn. Each of them is also in either fresh or retries.
+	// byTurn lists the waiting jobs of puts by their turn. Each of them is also in either fresh or retries.
 	byTurn places
 	// fresh lists the waiting jobs that do not come from a pause, by their turn.
 	fresh places
@@ -32,7 +32,8 @@ type queueIndex struct {
 // change adds a job to each list in which it belongs, or removes it. edit is places.with or places.without.
 func (x *queueIndex) change(j Job, edit func(places, place) places) {
 	x.byState[j.State] = edit(x.byState[j.State], placeOf(j))
-	if j.State == Failed {
+	// Commands begin in the order of their IDs, and have no times, so byState is all that they need.
+	if j.State == Failed || j.isCommand() {
 		return
 	}
 	if j.State == Waiting {
@@ -98,7 +99,10 @@ func (j Job) turn() place {
 }
 
 func (p place) compare(q place) int {
-	return cmp.Or(cmp.Compare(p.rank, q.rank), cmp.Compare(p.id, q.id))
+	if p.rank != q.rank {
+		return cmp.Compare(p.rank, q.rank)
+	}
+	return cmp.Compare(p.id, q.id)
 }
 
 func (p place) isBefore(q place) bool { return p.compare(q) < 0 }
@@ -108,6 +112,13 @@ type places []place
 
 // before returns the number of places before p.
 func (ps places) before(p place) int {
+	// Most jobs join a list at its end, and leave at its front.
+	if len(ps) == 0 || !ps[0].isBefore(p) {
+		return 0
+	}
+	if ps[len(ps)-1].isBefore(p) {
+		return len(ps)
+	}
 	i, _ := slices.BinarySearchFunc(ps, p, place.compare)
 	return i
 }

@@ -22,11 +22,11 @@ type offer struct {
 // The caller holds mu.
 func (a *App) offer(w worker, now raft.Time) offer {
 	x := a.jobs.queues[w.queue]
-	if len(x.byTurn) == 0 {
-		return offer{}
-	}
 	if x.commands > 0 {
 		return x.frontOffer()
+	}
+	if len(x.byTurn) == 0 {
+		return offer{}
 	}
 	if !a.hasWorkerRules() {
 		return offer{job: x.byTurn[0]}
