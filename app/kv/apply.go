@@ -106,9 +106,10 @@ func (s *Store) perform(ops []Operation, e raft.Entry, lock raft.Index) []Event 
 	return events
 }
 
-// set stores a new or changed key.
-func (s *Store) set(key string, it item) {
-	if old, there := s.items[key]; there {
+// set stores a new or changed key, and returns its earlier value.
+func (s *Store) set(key string, it item) []byte {
+	old, there := s.items[key]
+	if there {
 		s.past.keep(version{old, key, s.applied})
 		s.bytes -= old.cost(key)
 		s.deadlines.remove(old.deadline, key)
@@ -120,10 +121,11 @@ func (s *Store) set(key string, it item) {
 	s.bytes += it.cost(key)
 	s.deadlines.insert(it.deadline, key)
 	s.ephemeral.insert(it.lock, key)
+	return old.value
 }
 
-// remove deletes an existing key.
-func (s *Store) remove(key string) {
+// remove deletes an existing key, and returns its value.
+func (s *Store) remove(key string) []byte {
 	old := s.items[key]
 	s.past.keep(version{old, key, s.applied})
 	s.bytes -= old.cost(key)
@@ -131,4 +133,5 @@ func (s *Store) remove(key string) {
 	s.ephemeral.remove(old.lock, key)
 	s.order.remove(key)
 	delete(s.items, key)
+	return old.value
 }

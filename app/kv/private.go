@@ -37,11 +37,11 @@ func (p Private) Get(key string) []byte {
 	return value
 }
 
-// Set stores a key.
-func (p Private) Set(key string, value []byte) {
+// Set stores a key, and returns its earlier value, or nil.
+func (p Private) Set(key string, value []byte) (old []byte) {
 	p.s.mu.Lock()
 	defer p.s.mu.Unlock()
-	p.s.set(privatePrefix+key, item{value: value, index: p.s.applied})
+	return p.s.set(privatePrefix+key, item{value: value, index: p.s.applied})
 }
 
 // maxAttachedBytes bounds the key and the value of Attach together.
@@ -61,11 +61,11 @@ func (p Private) Changed(key string) raft.Index {
 	return index
 }
 
-// Delete removes an existing key.
-func (p Private) Delete(key string) {
+// Delete removes an existing key, and returns its value.
+func (p Private) Delete(key string) (old []byte) {
 	p.s.mu.Lock()
 	defer p.s.mu.Unlock()
-	p.s.remove(privatePrefix + key)
+	return p.s.remove(privatePrefix + key)
 }
 
 // From returns the keys from start on, in order, with their values. The loop must not call the Store.

@@ -50,10 +50,8 @@ func (t *jobTable) addToIndex(j Job, cost int) {
 	t.queues[j.Queue] = x
 }
 
-// removeFromIndex removes the job that is stored under a key from its index. It must be called before the key changes,
-// because the stored job says which lists have it.
-func (t *jobTable) removeFromIndex(key string) {
-	stored := t.keys.Get(key)
+// removeFromIndex takes the job as it was stored, because that says which lists have it. stored may be nil.
+func (t *jobTable) removeFromIndex(key string, stored []byte) {
 	j, there := decodeJob(key, stored)
 	if !there {
 		return
@@ -86,8 +84,7 @@ func (t *jobTable) countClock(j Job, change int) {
 func (t *jobTable) store(j Job) {
 	key := jobKey(j.Queue, j.ID)
 	stored := j.encode()
-	t.removeFromIndex(key)
-	t.keys.Set(key, stored)
+	t.removeFromIndex(key, t.keys.Set(key, stored))
 	t.addToIndex(j, t.keys.Cost(key, stored))
 }
 
@@ -106,8 +103,7 @@ func (t *jobTable) storeOld(queue string, jobs []Job) {
 
 func (t *jobTable) remove(j Job) {
 	key := jobKey(j.Queue, j.ID)
-	t.removeFromIndex(key)
-	t.keys.Delete(key)
+	t.removeFromIndex(key, t.keys.Delete(key))
 }
 
 func (t *jobTable) job(queue string, id uint64) (Job, bool) {
