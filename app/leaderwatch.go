@@ -82,6 +82,12 @@ func (g *gateway) confirm(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	// The leader may be lost during that longer wait.
+	go func() {
+		if g.awaitSilence(ctx) {
+			cancel()
+		}
+	}()
 	return g.Node.Barrier(ctx)
 }
 

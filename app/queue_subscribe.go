@@ -58,10 +58,10 @@ func commandRefusal(r queue.Result) *failure {
 		return nil
 	case r.Count == 0:
 		return fail(http.StatusInsufficientStorage, api.CodeStateFull,
-			"nothing was committed, because the shared state has no room for a copy in each subscription, such as %s; send less at once, or see edgeraft status for what takes the room", r.Queue)
+			"the shared state has no room for a copy in each subscription, such as %s, and refuses these commands; send less at once, or see edgeraft status for what takes the room", r.Queue)
 	}
 	return fail(http.StatusInsufficientStorage, api.CodeQueueFull,
-		"nothing was committed, because the subscription %s is full, with %d undelivered commands; start its worker with edgeraft queue work %[1]s -- COMMAND, or end it with edgeraft queue unsubscribe %[1]s",
+		"the subscription %s is full, with %d undelivered commands, and refuses further ones; start its worker with edgeraft queue work %[1]s -- COMMAND, or end the subscription with edgeraft queue unsubscribe %[1]s",
 		r.Queue, r.Count)
 }
 

@@ -39,8 +39,8 @@ func TestJobsForASubscribedQueueStayInTheOutboxWithoutWrites(t *testing.T) {
 	s.hear(true)
 	written := s.index
 	s.drain()
-	if outbox := s.socket.server.DescribeOutbox(); s.index != written || !strings.Contains(outbox.Queues[0].Obstacle.Message, "subscription") {
+	if outbox := s.socket.server.DescribeOutbox(); s.index != written || !strings.Contains(outbox.Queues[0].Obstacle.Message, "subscribed") {
 		t.Errorf("after %d entries the outbox is %+v", s.index-written, outbox)
 	}
-	s.program.expect("POST /v1/queues/q/put b", 409, "edgeraft propose")
+	s.program.expect("POST /v1/queues/q/put b", 409, "another queue")
 }

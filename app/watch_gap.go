@@ -19,6 +19,9 @@ func (w *keyWatcher) readChanges() (batch[kv.Change], error) {
 		if g == nil {
 			return b, nil
 		}
+		if w.start.commands > 0 && g.lastKey == w.start.next {
+			g.lastKey = 0 // a reader that is within the commands of an index has had its keys
+		}
 		kept := kv.Commands{Next: raft.Index(g.end)}
 		if w.next <= g.lastCommand {
 			kept = w.server.Store.Commands(raft.Index(w.next), raft.Index(g.end), batchBytes)

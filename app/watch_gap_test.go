@@ -1,6 +1,7 @@
 package app
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -145,6 +146,9 @@ func TestWatchGoesOnAfterEachPosition(t *testing.T) {
 	for _, mistake := range []string{"0", "newest", "3:0@c", "0:1@c", "3:1", "-1@c", "18446744073709551615@c"} {
 		s.expect("GET /v1/watch?from="+mistake, 400, "from=")
 	}
+	if got, err := s.watchToEnd(client.WatchOptions{Position: "3:2@c\r\n"}); err != nil || len(got) != 1 {
+		t.Errorf("after a position with a line end: %d events, %v", len(got), err)
+	}
 	s.expect("GET /v1/watch?from=3:1@lost", 409, api.CodeUnknownPosition)
 }
 
@@ -212,5 +216,20 @@ func TestStaleWatchIsCurrentOnlyWithALeader(t *testing.T) {
 		s.node.err = nil
 		s.node.mu.Unlock()
 		expectLines(t, r, "1 current")
+	}
+}
+
+func TestLeaderIsLostWhileAWatchAwaitsItsConfirmation(t *testing.T) {
+	s := serve(t, limits{}, historyBytes)
+	s.server.LeaderSilence = 10 * time.Millisecond
+	s.node.contact = new(time.Duration)
+	s.server.Node = lagging{s.node, func() {
+		s.node.mu.Lock()
+		defer s.node.mu.Unlock()
+		s.node.contact = new(time.Hour)
+		s.node.hold = make(chan struct{})
+	}}
+	if err := s.server.cluster.confirm(t.Context()); !errors.Is(err, context.Canceled) {
+		t.Errorf("the wait has not ended with the loss of the leader, but with %v", err)
 	}
 }

@@ -34,7 +34,7 @@ func (c *Client) catchUp(ctx context.Context, had *commandsHad, mark api.Event, 
 	}
 	at := position{next: had.next}
 	// Nothing tells which commands of another log the reader lacks, so it can go on only if that log has none.
-	isOtherLog := had.cluster != "" && withoutView(had.cluster) != withoutView(mark.Cluster)
+	isOtherLog := had.cluster != "" && mark.Cluster != "" && withoutView(had.cluster) != withoutView(mark.Cluster)
 	if isOtherLog {
 		at.next = 1
 	}

@@ -164,13 +164,13 @@ var restoreCommand = command{
 			if err := inv.agreeToRestore(ctx, status, h, *yes); err != nil {
 				return err
 			}
-			return inv.restore(ctx, data)
+			return inv.restore(ctx, data, status.Queues)
 		}
 	},
 }
 
 // restore sends a backup. --timeout limits each wait for the cluster: the agent ends a call without progress.
-func (inv *invocation) restore(ctx context.Context, data []byte) error {
+func (inv *invocation) restore(ctx context.Context, data []byte, before []api.Queue) error {
 	agent, err := inv.agent()
 	if err != nil {
 		return err
@@ -182,7 +182,10 @@ func (inv *invocation) restore(ctx context.Context, data []byte) error {
 	case err != nil:
 		return err
 	}
-	return inv.show(restored, func() { inv.say("Restored at index %d: %d keys.", restored.Index, restored.Keys) })
+	return inv.show(restored, func() {
+		inv.say("Restored at index %d: %d keys.", restored.Index, restored.Keys)
+		inv.sayEndedSubscriptions(ctx, before)
+	})
 }
 
 // agreeToRestore lists the losses of a restore. If there are any, it asks the user.

@@ -67,7 +67,7 @@ var putCommand = command{
 	summary: "set a key and print the index of the change",
 	details: "With - the value comes from standard input, byte for byte.\n" +
 		"With --lines it reads one item of list --json on each line, sets many keys with each flush, and prints how many.\n" +
-		"A key with expires_in_ms lives that long. After an error it says how many lines are committed.",
+		"A key with expires_in_ms lives that long, and --ttl is for the others. After an error it says how many lines are committed.",
 	example: "edgeraft put door/front open\nedgeraft put temp/outside -5\nedgeraft put photo - < photo.jpg\nedgeraft put --if-index 0 lock mine      # only if there is no such key\nedgeraft put --ttl 30 motion/attic yes   # gone in 30 s unless put again\n" +
 		"edgeraft list --json | jq -c '.items[]' > keys.jsonl\nedgeraft put --lines < keys.jsonl",
 	define: func(fs *flag.FlagSet) action {

@@ -70,7 +70,7 @@ func (inv *invocation) awaitSubscribers(ctx context.Context, agent *client.Clien
 		ctx, cancel = context.WithTimeout(ctx, inv.timeout)
 		defer cancel()
 	}
-	tell := sync.OnceFunc(func() { inv.note("waiting for room: %v", full) })
+	tell := sync.OnceFunc(func() { inv.note("the lines so far are committed, and the next ones wait, because %v", full) })
 	for ctx.Err() == nil {
 		switch err := agent.AwaitRoom(ctx, commands, roomWait); {
 		case ctx.Err() != nil:

@@ -1,11 +1,14 @@
 package main
 
 import (
+	"bytes"
 	"context"
+	"encoding/base64"
 	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"time"
+	"unicode/utf8"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
@@ -31,21 +34,35 @@ func (inv *invocation) putKeyLines(ctx context.Context, key *keyed, fence *fence
 	return inv.sendLines(ctx, inv.args, key, lineUse{stored: "committed", most: kv.MaxSteps, send: send, check: check})
 }
 
+// keyLine is an api.KeyValue in which an expiry of 0 differs from none.
+type keyLine struct {
+	api.Bytes
+	Key         string `json:"key"`
+	Index       uint64 `json:"index"`
+	ExpiresInMS *int64 `json:"expires_in_ms"`
+}
+
 // putOfLine refuses unknown fields, because a misspelt expiry would make a key last for ever.
 func putOfLine(line []byte, ttl string) (api.Operation, error) {
-	var item api.KeyValue
-	if err := json.Unmarshal(line, &item, json.RejectUnknownMembers(true)); err != nil {
-		return api.Operation{}, fmt.Errorf(`%.40q is not one item such as {"key":"door","value":"open"}, as from edgeraft list --json | jq -c '.items[]': %w`, line, err)
+	if !utf8.Valid(line) {
+		return api.Operation{}, errors.New("it is not UTF-8; convert the file, as with iconv -f UTF-16 -t UTF-8")
 	}
-	if item.ExpiresInMS < 0 {
-		return api.Operation{}, errors.New("expires_in_ms is negative")
+	var item keyLine
+	if json.Unmarshal(bytes.TrimPrefix(line, []byte("\ufeff")), &item, json.RejectUnknownMembers(true)) != nil {
+		return api.Operation{}, fmt.Errorf(`%.60q is not one item such as {"key":"door","value":"open"}; the value needs quotes, `+
+			`and the only further fields are value_base64, expires_in_ms and index; to split a whole list, use jq -c '.items[]'`, line)
 	}
-	if item.ExpiresInMS > 0 {
-		ttl = fmt.Sprint(item.ExpiresInMS, "ms")
+	if left := item.ExpiresInMS; left != nil {
+		if *left < 1 {
+			return api.Operation{}, errors.New("expires_in_ms must be 1 or more; leave it out for a key that stays")
+		}
+		ttl = fmt.Sprint(*left, "ms")
 	}
 	if err := kv.CheckKey(item.Key); err != nil {
 		return api.Operation{}, err
 	}
-	_, err := item.Data()
-	return api.Operation{Op: "put", Key: item.Key, Bytes: item.Bytes, TTL: ttl}, err
+	value, err := item.Data()
+	// As text, a value can grow sixfold by escapes, and exceed the limit of a request.
+	encoded := base64.StdEncoding.EncodeToString(value)
+	return api.Operation{Op: "put", Key: item.Key, Bytes: api.Bytes{ValueBase64: &encoded}, TTL: ttl}, err
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"slices"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
@@ -37,7 +38,8 @@ var queueUnsubscribeCommand = command{
 		return inv.show(s, func() {
 			inv.say("The queue %s gets no further commands.", inv.args[0])
 			if s.Commands > 0 {
-				inv.say("It keeps its undelivered ones (%d) for a worker. To give them up, type: %s", s.Commands, format.Command("edgeraft queue drop %s waiting", inv.args[0]))
+				inv.say("It keeps its undelivered ones (%d) for a worker. To give them up, type: %s", s.Commands,
+					format.Command("edgeraft queue drop %s waiting; edgeraft queue drop %s paused", inv.args[0], inv.args[0]))
 			}
 		})
 	}),
@@ -47,4 +49,18 @@ func (inv *invocation) changeSubscription(ctx context.Context, do func(*client.C
 	return changeOnce(ctx, inv, client.Key{}, func(ctx context.Context, agent *client.Client) (api.Subscription, error) {
 		return do(agent, ctx, inv.args[0])
 	})
+}
+
+// sayEndedSubscriptions names those that a restore has removed, because their workers would wait without a word.
+func (inv *invocation) sayEndedSubscriptions(ctx context.Context, before []api.Queue) {
+	now, err := call(ctx, inv, (*client.Client).Queues)
+	if err != nil {
+		return // the restore has succeeded, and has named all subscriptions before
+	}
+	for _, was := range before {
+		goesOn := slices.ContainsFunc(now.Queues, func(q api.Queue) bool { return q.Subscribed && q.Name == was.Name })
+		if was.Subscribed && !goesOn {
+			inv.say("The subscription %s has ended. To begin it again, type: %s", format.Printable(was.Name), format.Command("edgeraft queue subscribe %s", was.Name))
+		}
+	}
 }

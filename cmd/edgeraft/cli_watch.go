@@ -56,7 +56,7 @@ var watchCommand = command{
 // fromFlag adds --from, which sets either From or Position of the result. The agent checks a position.
 func fromFlag(fs *flag.FlagSet) *client.WatchOptions {
 	start := new(client.WatchOptions)
-	fs.Func("from", "begin after this `POSITION`, at an index, or with oldest at the first that is kept (default: only new changes)", func(text string) error {
+	fs.Func("from", "begin after this `POSITION`, at an index, or with oldest as early as nothing is missing (default: only new changes)", func(text string) error {
 		switch index, err := strconv.ParseUint(text, 10, 64); {
 		case text == api.Oldest || strings.Contains(text, "@"):
 			*start = client.WatchOptions{Position: text}

@@ -38,7 +38,10 @@ func TestFailingCommandIsAFindingUntilItIsDropped(t *testing.T) {
 
 	worker.Kill()
 	a.Must("queue", "unsubscribe", testQueue)
-	a.Must("restore", "--yes", backup)
+	a.Must("queue", "subscribe", "newer")
+	if err := harness.Lacking(a.Must("restore", "--yes", backup), "The subscription newer has ended"); err != nil {
+		t.Error(err)
+	}
 	a.Must("propose", "later")
 	awaitQueue(a, api.Queue{Waiting: 3})
 }
@@ -128,6 +131,7 @@ func TestPutLinesLoadsAList(t *testing.T) {
 	t.Parallel()
 	from, to := harness.LoneAgent(t), harness.LoneAgent(t)
 	var input strings.Builder
+	input.WriteString("\ufeff" + `{"key":"html","value":"` + strings.Repeat("<", 60_000) + "\"}\n")
 	for i := range 1500 {
 		fmt.Fprintf(&input, `{"key":"k/%d","value":"line\n%[1]d"}`+"\r\n", i)
 	}
@@ -148,7 +152,7 @@ func TestPutLinesLoadsAList(t *testing.T) {
 	want, lines := listOf(from)
 	sendsLines(to, lines, "put")
 	got, _ := listOf(to)
-	if len(got) != 1502 || len(want) != len(got) {
+	if len(got) != 1503 || len(want) != len(got) {
 		t.Fatalf("%d keys have become %d", len(want), len(got))
 	}
 	for i, item := range got {
@@ -159,7 +163,8 @@ func TestPutLinesLoadsAList(t *testing.T) {
 		}
 	}
 
-	for _, bad := range []string{`{"key":"b"}`, `{"key":"","value":"v"}`, `{"key":"b","value":"v","ttl":"1s"}`, `{"key":"b","value":5}`, "b\tv"} {
+	for _, bad := range []string{`{"key":"b"}`, `{"key":"","value":"v"}`, `{"key":"b","value":"v","ttl":"1s"}`, `{"key":"b","value":5}`,
+		`{"key":"b","value":"v","expires_in_ms":0}`, "\xff\xfe{\x00", "b\tv"} {
 		_, err := to.CLI(`{"key":"a","value":"1"}`+"\n"+bad+"\n"+`{"key":"c","value":"1"}`+"\n", "put", "--lines")
 		if err == nil || !strings.Contains(err.Error(), "line 2") || !strings.Contains(err.Error(), "1 line is committed") {
 			t.Errorf("%s: %v", bad, err)

@@ -76,7 +76,9 @@ class Position:
         return [self._placed(item) for item in items]
 
     def no_leader(self) -> Item:
-        return self._placed(Item("", "", self.last, "no_leader"))
+        mark = self._placed(Item("", "", self.last, "no_leader"))
+        mark.no_leader = True
+        return mark
 
     def interrupted(self, error: Error) -> None:
         """Prepares the next connection after an error."""
