@@ -150,7 +150,8 @@ func result(r envelope.Result, err error) (Result, error) {
 func (a *Agent) Read(ctx context.Context, f func()) error { return a.program.Read(ctx, f) }
 
 // ReadStale is Read with the last state of this device, which may lack newer commands. It needs no leader, and waits
-// only until the device has replayed its log after a start. A device that has never had a cluster has the first state.
+// only until the device has replayed its log after a start. After a power cut or a crash, that state may also lack the
+// commands of the last half minute, until there is a leader. A device that has never had a cluster has the first state.
 func (a *Agent) ReadStale(ctx context.Context, f func()) error { return a.program.ReadStale(ctx, f) }
 
 // Snapshot stores the state in place of the log. The agent does that by itself when the log

@@ -651,8 +651,8 @@ paths:
           schema: {type: integer, format: int64}
         - name: state
           in: query
-          description: All jobs in this state.
-          schema: {$ref: "#/components/schemas/JobState"}
+          description: All jobs in this state, or with `all` every job.
+          schema: {type: string, enum: [waiting, running, paused, failed, scheduled, all]}
         - $ref: "#/components/parameters/idempotencyKey"
         - $ref: "#/components/parameters/keySince"
         - $ref: "#/components/parameters/timeout"

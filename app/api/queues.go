@@ -15,6 +15,9 @@ const (
 	JobScheduled = "scheduled" // put for a later time
 )
 
+// AllJobs stands in place of a state, for a drop of all jobs of a queue.
+const AllJobs = "all"
+
 // DefaultAttempts is the number of failures after which a job is set aside, unless its put gives another.
 const DefaultAttempts = 5
 

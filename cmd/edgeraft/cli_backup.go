@@ -184,7 +184,7 @@ func (inv *invocation) restore(ctx context.Context, data []byte, before []api.Qu
 	}
 	return inv.show(restored, func() {
 		inv.say("Restored at index %d: %d keys.", restored.Index, restored.Keys)
-		inv.sayEndedSubscriptions(ctx, before)
+		inv.saySubscriptionsAfterRestore(ctx, before)
 	})
 }
 

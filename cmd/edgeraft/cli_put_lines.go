@@ -45,12 +45,16 @@ type keyLine struct {
 // putOfLine refuses unknown fields, because a misspelt expiry would make a key last for ever.
 func putOfLine(line []byte, ttl string) (api.Operation, error) {
 	if !utf8.Valid(line) {
-		return api.Operation{}, errors.New("it is not UTF-8; convert the file, as with iconv -f UTF-16 -t UTF-8")
+		return api.Operation{}, errors.New("it is not UTF-8; save the file as UTF-8")
 	}
 	var item keyLine
-	if json.Unmarshal(bytes.TrimPrefix(line, []byte("\ufeff")), &item, json.RejectUnknownMembers(true)) != nil {
-		return api.Operation{}, fmt.Errorf(`%.60q is not one item such as {"key":"door","value":"open"}; the value needs quotes, `+
-			`and the only further fields are value_base64, expires_in_ms and index; to split a whole list, use jq -c '.items[]'`, line)
+	err := json.Unmarshal(bytes.TrimPrefix(line, []byte("\ufeff")), &item, json.RejectUnknownMembers(true))
+	if wrong, ok := errors.AsType[*json.SemanticError](err); ok && wrong.JSONPointer != "" {
+		return api.Operation{}, fmt.Errorf("the field %.40q is unknown or has the wrong type; an item has the texts key and value (or value_base64), "+
+			"and may have the whole numbers expires_in_ms and index; to split a whole list, use jq -c '.items[]'", wrong.JSONPointer.LastToken())
+	}
+	if err != nil {
+		return api.Operation{}, fmt.Errorf(`it is not one item in JSON, such as {"key":"door","value":"open"}; to get those from list --json, use jq -c '.items[]': %w`, err)
 	}
 	if left := item.ExpiresInMS; left != nil {
 		if *left < 1 {

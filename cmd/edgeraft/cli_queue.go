@@ -199,8 +199,8 @@ func whyNoRetry(name, state string) string {
 }
 
 var queueDropCommand = command{
-	name: "queue drop", args: "NAME ID|STATE", min: 2, max: 2, scope: scopeAgent, json: true,
-	summary: "remove a job, or all jobs of a state, and print how many",
+	name: "queue drop", args: "NAME ID|STATE|all", min: 2, max: 2, scope: scopeAgent, json: true,
+	summary: "remove a job, the jobs of a state, or all jobs, and print how many",
 	details: jobStatesHelp + "\nThe worker of a running job is told, and stops its command.",
 	example: "edgeraft queue drop water 17\nedgeraft queue drop water failed",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
@@ -250,7 +250,7 @@ func selectJobs(words []string) (client.JobSelection, error) {
 	if len(words) == 0 {
 		return client.JobSelection{State: api.JobFailed}, nil
 	}
-	if _, isState := queue.ParseState(words[0]); isState {
+	if _, isState := queue.ParseState(words[0]); isState || words[0] == api.AllJobs {
 		return client.JobSelection{State: words[0]}, nil
 	}
 	id, err := strconv.ParseUint(words[0], 10, 64)

@@ -38,8 +38,7 @@ var queueUnsubscribeCommand = command{
 		return inv.show(s, func() {
 			inv.say("The queue %s gets no further commands.", inv.args[0])
 			if s.Commands > 0 {
-				inv.say("It keeps its undelivered ones (%d) for a worker. To give them up, type: %s", s.Commands,
-					format.Command("edgeraft queue drop %s waiting; edgeraft queue drop %s paused", inv.args[0], inv.args[0]))
+				inv.say("It keeps its undelivered ones (%d) for a worker. To give them up, type: %s", s.Commands, format.Command("edgeraft queue drop %s all", inv.args[0]))
 			}
 		})
 	}),
@@ -51,15 +50,20 @@ func (inv *invocation) changeSubscription(ctx context.Context, do func(*client.C
 	})
 }
 
-// sayEndedSubscriptions names those that a restore has removed, because their workers would wait without a word.
-func (inv *invocation) sayEndedSubscriptions(ctx context.Context, before []api.Queue) {
-	now, err := call(ctx, inv, (*client.Client).Queues)
+// saySubscriptionsAfterRestore names each one, because the worker of one that has ended would wait without a word, and one
+// that is back may hold up every producer.
+func (inv *invocation) saySubscriptionsAfterRestore(ctx context.Context, before []api.Queue) {
+	all, err := call(ctx, inv, (*client.Client).Queues)
 	if err != nil {
-		return // the restore has succeeded, and has named all subscriptions before
+		inv.note("to see the subscriptions that the cluster has now, type: edgeraft queue list")
+		return
+	}
+	now := slices.DeleteFunc(all.Queues, func(q api.Queue) bool { return !q.Subscribed })
+	for _, q := range now {
+		inv.say("The subscription %s goes on with the commands of the backup (%d).", format.Printable(q.Name), q.Waiting+q.Running+q.Paused)
 	}
 	for _, was := range before {
-		goesOn := slices.ContainsFunc(now.Queues, func(q api.Queue) bool { return q.Subscribed && q.Name == was.Name })
-		if was.Subscribed && !goesOn {
+		if was.Subscribed && !slices.ContainsFunc(now, func(q api.Queue) bool { return q.Name == was.Name }) {
 			inv.say("The subscription %s has ended. To begin it again, type: %s", format.Printable(was.Name), format.Command("edgeraft queue subscribe %s", was.Name))
 		}
 	}

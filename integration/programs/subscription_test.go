@@ -39,11 +39,21 @@ func TestFailingCommandIsAFindingUntilItIsDropped(t *testing.T) {
 	worker.Kill()
 	a.Must("queue", "unsubscribe", testQueue)
 	a.Must("queue", "subscribe", "newer")
-	if err := harness.Lacking(a.Must("restore", "--yes", backup), "The subscription newer has ended"); err != nil {
+	said := a.Must("restore", "--yes", backup)
+	if err := errors.Join(harness.Lacking(said, "newer has ended"), harness.Lacking(said, testQueue+" goes on with the commands of the backup (2)")); err != nil {
 		t.Error(err)
 	}
 	a.Must("propose", "later")
 	awaitQueue(a, api.Queue{Waiting: 3})
+
+	work(a, keepJob, "--ttl", "1m")
+	awaitQueue(a, api.Queue{Waiting: 2, Running: 1})
+	if err := harness.Lacking(a.Must("queue", "unsubscribe", testQueue), "edgeraft queue drop "+testQueue+" all"); err != nil {
+		t.Error(err)
+	}
+	if dropped := a.Must("queue", "drop", testQueue, "all"); dropped != "3" {
+		t.Errorf("%s of 3 commands were dropped", dropped)
+	}
 }
 
 // fillSubscription proposes until testQueue has no room for a further command of 60,000 bytes.

@@ -26,7 +26,7 @@ const (
 // command line too.
 var programEnv = []string{
 	envPrefix + "LOCK", envPrefix + "TOKEN", // of a lock
-	envPrefix + "QUEUE", envPrefix + "JOB", envPrefix + "ATTEMPT", // of a job
+	envPrefix + "QUEUE", envPrefix + "JOB", envPrefix + "ATTEMPT", envPrefix + "INDEX", // of a job
 	envPrefix + "CODE", envPrefix + "DEVICE", envPrefix + "SERVICE", envPrefix + "NEXT", // of an alarm
 	envPrefix + "SERVICES", envPrefix + "CAUSE", envPrefix + "SUBJECT", // also of an alarm
 	envPrefix + "REPLAY", // of a replicated object

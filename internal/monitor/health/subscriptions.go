@@ -18,7 +18,7 @@ func subscriptionStuck(f *Facts) (all []found) {
 			text:    fmt.Sprintf("A command keeps failing in the queue %s.", q.Name),
 			detail: fmt.Sprintf("All later commands wait for it. Mend the worker and type %s, or give the command up with %s.",
 				format.Command("edgeraft queue retry %s", q.Name), format.Command("edgeraft queue drop %s %s", q.Name, strconv.FormatUint(q.Stuck, 10))),
-			next: format.Command("edgeraft queue list %s paused", q.Name),
+			next: format.Command("edgeraft queue list %s | head -2", q.Name),
 		})
 	}
 	return all[:min(len(all), maxFailedJobs)]
