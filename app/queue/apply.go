@@ -181,11 +181,13 @@ func (a *App) advance(queue string, now raft.Time) {
 	}
 }
 
-// retryOrDrop applies a Retry or a Drop to at most maxJobsPerEntry jobs. The result says where to go on.
-func (a *App) retryOrDrop(c Command, e raft.Entry) Result {
+// nextPart returns the jobs that one entry of a Retry or a Drop looks at, and a result that says where to go on.
+func (a *App) nextPart(c Command) (jobs []Job, result Result) {
 	// The range ends at the job that is newest now, so that a series of commands does not reach later puts.
-	result := Result{Last: cmp.Or(c.Last, a.jobs.lastID())}
-	var jobs []Job
+	result.Last = cmp.Or(c.Last, a.jobs.lastID())
+	if a.jobs.queues[c.Queue].commands > 0 {
+		return a.lastPart(c.Queue, c.ID, result.Last)
+	}
 	for j := range a.jobs.from(c.Queue, c.ID) {
 		if j.ID > result.Last {
 			break
@@ -196,6 +198,12 @@ func (a *App) retryOrDrop(c Command, e raft.Entry) Result {
 		}
 		jobs = append(jobs, j)
 	}
+	return jobs, result
+}
+
+// retryOrDrop applies a Retry or a Drop to a part of its jobs. The result says where to go on.
+func (a *App) retryOrDrop(c Command, e raft.Entry) Result {
+	jobs, result := a.nextPart(c)
 	// interrupted has the workers that lose a running job.
 	var interrupted []worker
 	// A Retry of all jobs in a state leaves the late jobs as they are, because nobody has decided that those jobs are

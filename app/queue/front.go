@@ -98,6 +98,26 @@ func (a *App) finishCommandsLate(c Command, front Job) Result {
 	return a.finishJobsLate(c)
 }
 
+// lastPart is nextPart for the commands from the ID first to last. It goes from the newest to the oldest, because a worker
+// would otherwise get a command from the middle of the queue between two parts of a Drop. A running batch is never split.
+func (a *App) lastPart(queue string, first, last uint64) (jobs []Job, rest Result) {
+	waiting := a.jobs.queues[queue].byState[Waiting]
+	waiting = waiting[waiting.before(place{id: first}):]
+	waiting = waiting[:waiting.before(place{id: last})]
+	if len(waiting) > maxJobsPerEntry {
+		rest.ID = max(first, 1)
+		first = waiting[len(waiting)-maxJobsPerEntry].id
+		rest.Last = first - 1
+	}
+	for j := range a.jobs.from(queue, first) {
+		if j.ID > last {
+			break
+		}
+		jobs = append(jobs, j)
+	}
+	return jobs, rest
+}
+
 // resumeAtFront gives the first command of a restored queue to the worker that has a command of the replaced state. The
 // new receipt makes the worker stop. The command is running meanwhile, so that no second worker begins.
 func (a *App) resumeAtFront(running Job, receipt raft.Index) {

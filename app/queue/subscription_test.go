@@ -200,3 +200,26 @@ func TestStoredBytesWithSubscriptions(t *testing.T) {
 	d.equal(got.String(), string(want))
 	d.restarted().has("a running 1", "b running 1", "c waiting 0")
 }
+
+// Between two parts of a long drop, a worker would otherwise get a command from the middle of the queue.
+func TestLongDropLeavesTheFrontToTheLast(t *testing.T) {
+	for _, running := range []uint64{0, MaxBatchJobs} {
+		d := subscribedDevice(t, "front")
+		for range 3 {
+			d.propose(slices.Repeat([][]byte{{'c'}}, MaxBatchJobs)...)
+		}
+		if h := d.session(); running > 0 {
+			d.do(Command{Kind: Take, Lock: h.Name, Token: h.Token, Batch: running})
+		}
+		r := d.do(Command{Kind: Drop})
+		dropped := r.Count
+		d.propose([]byte("newer"))
+		for r.ID != 0 {
+			d.equal(string(d.queues.jobs.front("q").Value), "front")
+			r = d.do(Command{Kind: Drop, ID: r.ID, Last: r.Last})
+			dropped += r.Count
+		}
+		d.equal(dropped, uint64(1+3*MaxBatchJobs))
+		d.has("newer waiting 0")
+	}
+}

@@ -255,7 +255,7 @@ func selectJobs(words []string) (client.JobSelection, error) {
 	}
 	id, err := strconv.ParseUint(words[0], 10, 64)
 	if err != nil {
-		return client.JobSelection{}, usageError{fmt.Sprintf("invalid job %q; give an ID, or scheduled, waiting, running, paused or failed", words[0])}
+		return client.JobSelection{}, usageError{fmt.Sprintf("invalid job %q; give an ID, or scheduled, waiting, running, paused or failed; drop also takes all", words[0])}
 	}
 	return client.JobSelection{ID: id}, nil
 }
