@@ -227,6 +227,7 @@ func TestSlowCallersOnTheRouteTable(t *testing.T) {
 		"/v1/kv":                  {"prefix=m/", "prefix=x"},
 		"/v1/watch":               {"current=true", fmt.Sprint("from=", s.history.floor+5000)},
 		"/v1/events":              {"from=1"},
+		"/v1/propose/room":        {"commands=1"},
 		"/v1/queues/x/take":       {"lock=held&token=" + token},
 		"GET /v1/queues/x/outbox": {fmt.Sprint("after=", unreadable[0].Number)},
 		"/v1/locks/x/acquire":     {"wait=0s"},
