@@ -70,7 +70,7 @@ func serveFull(t *testing.T) (s *socket, token string) {
 		c.Node = node
 		c.Locks = lock.NewAgent(&locks.State, n, c.Locks.Self(), 1, time.Second)
 		c.Queues = queues
-		c.Outbox = &OutboxFile{Path: t.TempDir() + "/outbox.db"}
+		c.Outbox = &OutboxStorage{DataDir: t.TempDir()}
 		c.Objects = &Objects{State: objects, Self: c.Locks.Self()}
 		c.Services = &Services{Catalog: node, Relay: node}
 	})

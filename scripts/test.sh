@@ -25,10 +25,11 @@ export GOFLAGS
 single_threaded=(./raft ./raft/wire ./raft/rafttest ./app/envelope ./internal/test/archtest ./internal/failover/data/takeover ./internal/test/partsim ./internal/monitor/tolerance)
 # In these packages only the long tests run without it. The slowest is first, so that it does not run alone at the end.
 mixed=(./internal/test/agentsim ./app ./app/internal/fair ./app/queue ./boltlog ./app/kv ./internal/monitor/health ./internal/test/powercut ./internal/failover/data/replica ./internal/failover/data/replica/stream)
-mixed+=(./comms ./raft/server ./internal/monitor/alarm ./internal/failover/data/replica/store ./internal/failover/data/saved/packstore)
+mixed+=(./app/internal/outbox ./comms ./raft/server ./internal/monitor/alarm ./internal/failover/data/replica/store ./internal/failover/data/saved/packstore)
 long_tests='AgainstAModel|SnapshotRoundTrip|FlippedBits|RandomPages|RandomSaves|Every(Operation|Call)Fails|DiskFullIsAMode'
 long_tests+='|Inspect(AgreesWithOpen|While|Damage)|WeeksWithoutAWrongAlarm|SlowCallersOnTheRouteTable'
 long_tests+='|ProposalsInFlightLeaveTheReserve|OnlyBadJobsAreSetAside'
+long_tests+='|SpoilsWholePages|DamageCostsOnlyTheJobs|^TestPowerCutAtEveryWrite|OldestKeysAreForgotten|SpaceReturnsAndTheKeys|OpenReadsOnlyTheNewest'
 long_tests+='|^TestSQLite$|^TestRandomChanges$|^TestPowerCuts$|FirstCopyResumes|FullDiskAndIdle'
 long_tests+='|RenameCostsNoContent|OnlyTheTailOfALogIsSent|DatabaseIsReadWholeOnlyAtItsEnd'
 long_tests+='|^TestSimulation$|OutlastsCrashLoop|OutlastsLargeRewrite|RestoreOfLargeDeletion|FailoversDoNotUseUpCard|DamageUnderRunningProgram'

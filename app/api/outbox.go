@@ -11,7 +11,7 @@ type Outbox struct {
 	Queues  []OutboxQueue `json:"queues,omitempty"`  // sorted by name
 	Full    *OutboxFull   `json:"full,omitempty"`    // the last refusal, until its queue moves again or the outbox is emptied
 	Failure string        `json:"failure,omitempty"` // why it takes no jobs until the agent restarts
-	Damaged string        `json:"damaged,omitempty"` // the path of a damaged file that was set aside
+	Damaged string        `json:"damaged,omitempty"` // the path of the note that says what was damaged
 }
 
 // OutboxQueue counts the jobs of one queue in the outbox.
@@ -32,5 +32,5 @@ type Obstacle struct {
 // OutboxFull tells which queue was refused a job.
 type OutboxFull struct {
 	Queue string `json:"queue"`
-	Card  bool   `json:"card,omitempty"` // the card is full; otherwise the outbox has reached a limit
+	Card  bool   `json:"card,omitempty"` // the card is nearly full; otherwise the outbox has reached a limit
 }

@@ -25,6 +25,7 @@ type Platform struct {
 	Addresses      func(interfaces []string) []netip.Addr // without virtual IPs
 	WatchAddresses func(context.Context) <-chan struct{}
 	LogOptions     func(boltlog.Options) boltlog.Options
+	OutboxTap      func(op, path string, offset int64, bytes int) error // as in app.OutboxStorage; it may be nil
 }
 
 // UDPLink is what the agent needs of a udpcomms.Link.

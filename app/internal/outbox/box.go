@@ -1,7 +1,6 @@
 package outbox
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,21 +8,19 @@ import (
 	"os"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	bolt "go.etcd.io/bbolt"
-
+	"github.com/edgeraft/edgeraft/app/queue"
 	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// shortBacklog is the number of puts that the cluster takes within a moment, even one by one.
-const shortBacklog = 32
+// shortBacklog is the number of jobs that the cluster takes within a moment.
+const shortBacklog = queue.MaxBatchJobs
 
 var (
 	ErrFull     = errors.New("this device's outbox has no more room for this queue or this program")
-	ErrCardFull = errors.New("this device's card is full")
+	ErrCardFull = errors.New("this device's card is nearly full, and the outbox leaves a tenth of it free")
 	// ErrFailed is final: nothing more is written until the next Open, because a retry after a failed flush could
 	// report a false success.
 	ErrFailed    = errors.New("the outbox has failed")
@@ -35,34 +32,31 @@ type Box struct {
 	// BacklogBegun is woken when an empty backlog gets a job.
 	BacklogBegun wakeup.Signal
 
-	path string
-	// openErr is why Open could not read the file, or nil. It never changes afterwards.
+	folder   *folder
+	cardRoom func() (int64, error)
+	keys     acceptedKeys
+	// openErr is why Open could not read the files, or nil. It never changes afterwards.
 	openErr error
-	// db is nil while there is no file.
-	db atomic.Pointer[bolt.DB]
 
-	// writing is held during a commit, and is taken before mu. It guards the next two fields.
-	writing sync.Mutex
-	// lastKeyNumber is the number of the newest record in the bucket of accepted keys.
-	lastKeyNumber uint64
-	closed        bool
+	// writing has an element while a caller changes files. It is taken before mu, and guards closed. Unlike a mutex, it
+	// lets a simulated clock run while callers wait.
+	writing chan struct{}
+	closed  bool
 
-	// mu guards the fields below. It is never held during a flush, so that a slow card holds up no reader.
+	// mu guards the fields below. It is never held during a call on a file, so that a slow card holds up no status.
 	mu sync.Mutex
-	// backlogs has only durable jobs. A backlog stays until all its jobs are forwarded and have left the file.
+	// backlogs has only durable jobs. A backlog stays until all its jobs are forwarded and have left the card.
 	backlogs map[string]Backlog
-	// acceptedKeys has the Put.Sum for each remembered idempotency key.
-	acceptedKeys map[digest]uint32
-	// pending has the puts that wait for the next commit. There is at most one for each request in flight.
+	// pending has the puts that wait for a write. There is at most one for each request in flight.
 	pending []*pendingPut
 	// claims has a channel for each claimed key, which its release closes. There is at most one for each request in
 	// flight.
 	claims map[string]chan struct{}
 	// moved is closed and replaced after each attempt to forward.
 	moved chan struct{}
-	// unsweptFrom is since when the file has had forwarded jobs, or zero if it has none.
-	unsweptFrom time.Time
-	// failure is set by the first error of the file other than a full card, and is never cleared.
+	// sweptAt is the time of the last sweep, or of Open.
+	sweptAt time.Time
+	// failure is set by the first error of a file other than a full card, and is never cleared.
 	failure error
 	refusal Refusal
 }
@@ -74,42 +68,38 @@ type Refusal struct {
 	Why   error
 }
 
-// Open reads the outbox at path, if there is one. Open does not fail, because the agent must run without its outbox
-// too. State reports a file that cannot be used.
-func Open(path string, read Reader) *Box {
-	b := &Box{
-		BacklogBegun: wakeup.New(), path: path, moved: make(chan struct{}),
-		backlogs: map[string]Backlog{}, acceptedKeys: map[digest]uint32{}, claims: map[string]chan struct{}{},
-	}
-	if err := b.load(read); err != nil {
-		clear(b.backlogs)
-		b.openErr = b.fail(err)
-	}
-	return b
+func (b *Box) lockWriting() (unlock func()) {
+	b.writing <- struct{}{}
+	return func() { <-b.writing }
 }
 
-// Close removes the forwarded jobs from the file, and closes it.
-func (b *Box) Close() error {
-	b.writing.Lock()
-	defer b.writing.Unlock()
-	var err error
-	if unswept, _ := b.unswept(); unswept > 0 {
-		err = b.commit(nil)
-	}
-	b.closed = true
-	db := b.db.Load()
-	// After a panic bbolt may still hold its locks, and its Close would then wait for ever.
-	if db == nil || errors.Is(b.State().Failure, errPanicked) {
+// change calls write, unless the outbox has failed or is closed. Any error but a lack of room makes it fail. The caller
+// holds writing.
+func (b *Box) change(write func() error) error {
+	b.mu.Lock()
+	err := b.failure
+	b.mu.Unlock()
+	switch {
+	case err != nil:
 		return err
+	case b.closed:
+		return raft.ErrStopped
 	}
-	return errors.Join(err, db.Close())
+	switch err := write(); {
+	case err == nil, errors.Is(err, ErrFull), errors.Is(err, ErrCardFull):
+		return err
+	case isCardFull(err):
+		return ErrCardFull
+	default:
+		return b.fail(err)
+	}
 }
 
 func (b *Box) fail(cause error) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.failure == nil {
-		b.failure = fmt.Errorf("%w: %s: %w", ErrFailed, b.path, cause)
+		b.failure = fmt.Errorf("%w: %s: %w", ErrFailed, b.folder.path, cause)
 	}
 	return b.failure
 }
@@ -128,19 +118,26 @@ func (b *Box) State() State {
 	defer b.mu.Unlock()
 	s := State{Refusal: b.refusal, Failure: b.failure}
 	for _, name := range slices.Sorted(maps.Keys(b.backlogs)) {
-		if bl := b.backlogs[name]; bl.Jobs > 0 {
+		if bl := b.backlogs[name]; bl.Jobs() > 0 {
 			s.Backlogs = append(s.Backlogs, bl)
 		}
 	}
 	return s
 }
 
-// Damaged returns the path of a damaged file that was set aside, or "". The file stays until a person removes it.
+func (b *Box) backlog(queue string) (bl Backlog, exists bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	bl, exists = b.backlogs[queue]
+	return bl, exists
+}
+
+// Damaged returns the path of the note of damage, or "". The note has no jobs, and stays until a person removes it.
 func (b *Box) Damaged() string {
-	if _, err := os.Lstat(b.path + damagedSuffix); err != nil {
+	if _, err := os.Lstat(b.folder.notePath()); err != nil {
 		return ""
 	}
-	return b.path + damagedSuffix
+	return b.folder.notePath()
 }
 
 // Claim waits until no other put with this idempotency key is under way, and then holds the key until release is
@@ -173,11 +170,9 @@ func (b *Box) Claim(ctx context.Context, key string) (release func(), err error)
 }
 
 // Accepted reports whether Add has stored this put before. It returns ErrKeyReused if the key came with another sum,
-// and an error if the file could not be read, since the answer is then unknown. The caller has claimed the key.
+// and an error if the files could not be read, since the answer is then unknown. The caller has claimed the key.
 func (b *Box) Accepted(key string, sum uint32) (bool, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	first, known := b.acceptedKeys[digestOf([]byte(key))]
+	first, known := b.keys.sumOf(key)
 	if known && first != sum {
 		return false, ErrKeyReused
 	}
@@ -186,9 +181,7 @@ func (b *Box) Accepted(key string, sum uint32) (bool, error) {
 
 // Knows reports whether Add has stored any put with this key.
 func (b *Box) Knows(key string) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	_, known := b.acceptedKeys[digestOf([]byte(key))]
+	_, known := b.keys.sumOf(key)
 	return known
 }
 
@@ -201,81 +194,76 @@ func (b *Box) AwaitEmpty(ctx context.Context, queue string) bool {
 		bl := b.backlogs[queue]
 		moved := b.moved
 		b.mu.Unlock()
-		if bl.Jobs == 0 {
+		if bl.Jobs() == 0 {
 			return true
 		}
-		if !bl.flowing || bl.last-bl.goneUpTo > shortBacklog {
+		if !bl.flowing || bl.Jobs() > shortBacklog {
 			return false
 		}
 		select {
 		case <-moved:
 		case <-ctx.Done():
 			// The backlog has not drained in time, so the next puts should not wait for it.
-			b.Stalled(queue, nil)
+			b.Stalled(bl, nil)
 			return false
 		}
 	}
 }
 
-// Read returns the oldest waiting jobs of a queue whose numbers are above after, within both limits. The first Job is
+// Read returns the oldest waiting jobs of a queue whose positions are above after, within both limits. The first Job is
 // returned even if it exceeds the limits, or it would block its backlog.
 func (b *Box) Read(queue string, after uint64, maxJobs, maxBytes int) (jobs []Job, more bool, err error) {
-	b.mu.Lock()
-	bl := b.backlogs[queue]
-	b.mu.Unlock()
-	after = max(after, bl.goneUpTo)
-	if after >= bl.last {
-		return nil, false, nil
-	}
-	// Jobs beyond the last number in memory are left out, because they may not be durable yet.
-	last := jobKey(queue, bl.last)
-	err = b.view(func(tx *bolt.Tx) error {
-		c := tx.Bucket([]byte(jobsBucket)).Cursor()
-		for k, v := c.Seek(jobKey(queue, after+1)); k != nil && bytes.Compare(k, last) <= 0; k, v = c.Next() {
-			j, err := decodeJob(k, v)
+	bl, _ := b.backlog(queue)
+	for position := max(after, bl.goneUpTo); position < bl.last; {
+		records, end, err := bl.files.recordsAfter(position)
+		if err != nil {
+			return nil, false, b.fail(err)
+		}
+		for _, r := range records {
+			// Add has not yet noted a job beyond bl.last, so Forwarded must not get it.
+			if r.last() > bl.last {
+				break
+			}
+			j, err := jobOf(queue, r)
 			if err != nil {
-				return err
+				return nil, false, b.fail(err)
 			}
 			maxJobs -= j.count()
 			maxBytes -= len(j.Command)
-			if more = min(maxJobs, maxBytes) < 0 && len(jobs) > 0; more {
-				break
+			if min(maxJobs, maxBytes) < 0 && len(jobs) > 0 {
+				return jobs, true, nil
 			}
 			jobs = append(jobs, j)
 		}
-		return nil
-	})
-	if err != nil {
-		return nil, false, b.fail(err)
+		position = end
 	}
-	return jobs, more, nil
+	// Damage has taken all waiting jobs, so no call of Forwarded will empty the backlog.
+	if len(jobs) == 0 && after <= bl.goneUpTo && bl.Jobs() > 0 {
+		b.removeUpTo(bl, bl.last)
+	}
+	return jobs, false, nil
 }
 
-// Forwarded removes jobs from the front of a backlog that State has returned. It writes nothing: the jobs stay in the
-// file until the next commit.
+// Forwarded removes jobs from the front of a backlog that State has returned. It writes nothing: the jobs stay on the
+// card until the next sweep.
 func (b *Box) Forwarded(from Backlog, jobs []Job) {
-	b.changeBacklog(from.Queue, func(bl *Backlog) {
-		if !bytes.Equal(bl.series, from.series) {
-			// The backlog was dropped meanwhile, and the jobs that it has now are other ones.
-			return
-		}
-		for _, j := range jobs {
-			bl.goneUpTo = j.Number
-			bl.Jobs -= j.count()
-			bl.Bytes -= j.cost()
-		}
+	if len(jobs) > 0 {
+		b.removeUpTo(from, jobs[len(jobs)-1].Position)
+	}
+}
+
+func (b *Box) removeUpTo(from Backlog, position uint64) {
+	b.changeBacklog(from, func(bl *Backlog) {
+		bl.goneUpTo = max(bl.goneUpTo, position)
 		bl.Obstacle = nil
-		bl.flowing = bl.Jobs > 0
-		if b.unsweptFrom.IsZero() {
-			b.unsweptFrom = time.Now()
-		}
+		bl.flowing = bl.Jobs() > 0
 	})
 	b.EndRefusal(from.Queue)
 }
 
-// Stalled notes that the jobs of a queue cannot be forwarded now, and why.
-func (b *Box) Stalled(queue string, obstacle error) {
-	b.changeBacklog(queue, func(bl *Backlog) {
+// Stalled notes that the jobs of a backlog cannot be forwarded now, and why.
+func (b *Box) Stalled(of Backlog, obstacle error) {
+	b.changeBacklog(of, func(bl *Backlog) {
 		bl.Obstacle = obstacle
 		bl.flowing = false
 	})
@@ -286,20 +274,21 @@ func (b *Box) EndRefusal(queue string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, bl := range b.backlogs {
-		if bl.Jobs > 0 && b.refusal.Queue != queue {
+		if bl.Jobs() > 0 && b.refusal.Queue != queue {
 			return
 		}
 	}
 	b.refusal = Refusal{}
 }
 
-// changeBacklog calls do under mu if the queue has a backlog, and wakes the callers of AwaitEmpty.
-func (b *Box) changeBacklog(queue string, do func(*Backlog)) {
+// changeBacklog calls do under mu, and wakes the callers of AwaitEmpty. It does not call do if the backlog was dropped,
+// because the jobs that its queue has now are other ones.
+func (b *Box) changeBacklog(of Backlog, do func(*Backlog)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if bl, exists := b.backlogs[queue]; exists {
+	if bl := b.backlogs[of.Queue]; bl.files == of.files {
 		do(&bl)
-		b.backlogs[queue] = bl
+		b.backlogs[of.Queue] = bl
 	}
 	close(b.moved)
 	b.moved = make(chan struct{})

@@ -1,81 +1,94 @@
 package outbox
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"maps"
-	"math/rand/v2"
+	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
-
-	bolt "go.etcd.io/bbolt"
 
 	"github.com/edgeraft/edgeraft/boltlog"
 )
 
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-func open(t *testing.T, content []byte) *Box {
-	path := filepath.Join(t.TempDir(), "outbox.db")
-	if content != nil {
-		must(t, os.WriteFile(path, content, 0o600))
-	}
-	b := Open(path, Reader{Walk: boltlog.Walk, Leaves: boltlog.Leaves})
-	t.Cleanup(func() { must(t, b.Close()) })
+func storageIn(dataDir string) Storage { return Storage{DataDir: dataDir, Walk: boltlog.Walk} }
+
+// openIn opens the outbox of a data directory, whose card has all the room.
+func openIn(t testing.TB, dataDir string) *Box {
+	b := Open(storageIn(dataDir))
+	b.cardRoom = func() (int64, error) { return math.MaxInt64, nil }
+	must(t, b.State().Failure)
 	return b
 }
 
-func contentOf(t *testing.T, b *Box) []byte {
-	data, err := os.ReadFile(b.path)
-	must(t, err)
-	return data
+func open(t testing.TB) *Box { return openIn(t, t.TempDir()) }
+
+// copyOf returns a data directory with the files of a Box, which gets no chance to tidy up.
+func copyOf(t testing.TB, b *Box) string {
+	dir := t.TempDir()
+	must(t, os.CopyFS(dir, os.DirFS(filepath.Dir(b.folder.path))))
+	return dir
 }
+
+func reboot(t testing.TB, b *Box) *Box { return openIn(t, copyOf(t, b)) }
 
 func putOf(text string) Put {
-	return Put{Job: Job{Queue: "q", Command: []byte(text), Key: []byte(text)}, Repeatable: true}
+	return Put{Job: Job{Queue: "q", Command: []byte(text), Key: []byte(text), Repeatable: true}}
 }
 
-func jobsOf(t *testing.T, b *Box) []Job {
+func jobsOf(t testing.TB, b *Box) []Job {
 	jobs, _, err := b.Read("q", 0, MaxBytes, MaxBytes)
 	must(t, err)
 	return jobs
 }
 
-// addMany adds n jobs in one commit.
-func addMany(t *testing.T, b *Box, n int) {
-	for i := range n - 1 {
-		b.pending = append(b.pending, &pendingPut{Put: putOf(fmt.Sprint("reading ", i))})
+func textsOf(jobs []Job) (texts []string) {
+	for _, j := range jobs {
+		texts = append(texts, string(j.Command))
 	}
-	must(t, b.Add(putOf("the last")))
+	return texts
 }
 
-func TestRecordFormat(t *testing.T) {
-	t.Parallel()
-	job, err := encode(jobKey("q", 7), Job{Command: []byte("c"), Series: []byte("s"), Key: []byte("k"), Proposed: true})
-	must(t, err)
-	key, err := encode(numberKey(7), acceptedKey{digestOf([]byte("k")), 9})
-	must(t, err)
-	plan := new(Planner).Plan([]Job{{Series: []byte("s"), Number: 26}}, func(string) bool { return false })
-	const want = "01a401416302417303416b04f55de30b68 01a201508254c329a92850f6d539dd376f4816ee0209bfd90b6c outbox/73/1a/0+"
-	if got := fmt.Sprintf("%x %x %s", job, key, plan.Key); got != want {
-		t.Errorf("got %s", got)
+func forward(b *Box, jobs []Job) {
+	bl, _ := b.backlog("q")
+	b.Forwarded(bl, jobs)
+}
+
+// addMany adds the jobs "reading FROM" and so on, as puts that share their writes.
+func addMany(t testing.TB, b *Box, from, n int) {
+	for i := range n - 1 {
+		b.pending = append(b.pending, &pendingPut{Put: putOf(fmt.Sprint("reading ", from+i))})
 	}
+	must(t, b.Add(putOf(fmt.Sprint("reading ", from+n-1))))
+}
+
+func bytesOnCard(t testing.TB, b *Box) (sum int) {
+	entries, err := os.ReadDir(b.folder.path)
+	must(t, err)
+	for _, e := range entries {
+		info, err := e.Info()
+		must(t, err)
+		sum += int(info.Size())
+	}
+	return sum
 }
 
 func TestPutsBesideForwardingKeepTheirOrder(t *testing.T) {
 	t.Parallel()
 	const producers, each = 8, 40
-	b := open(t, nil)
+	b := open(t)
 	var puts sync.WaitGroup
 	for p := range byte(producers) {
 		puts.Go(func() {
@@ -106,16 +119,16 @@ func TestPutsBesideForwardingKeepTheirOrder(t *testing.T) {
 		b.Sweep()
 	}
 	puts.Wait()
-	if left := open(t, contentOf(t, b)).State().Backlogs; len(left) > 0 {
-		t.Errorf("the file still has %+v", left)
+	if left := reboot(t, b).State().Backlogs; len(left) > 0 {
+		t.Errorf("the card still has %+v", left)
 	}
 }
 
 func TestSteadyProducerLeavesTheOutbox(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := open(t, nil)
-		addMany(t, b, 2)
+		b := open(t)
+		addMany(t, b, 0, 2)
 		backlog := b.State().Backlogs[0]
 		b.Forwarded(backlog, jobsOf(t, b)[:1])
 		direct := make(chan bool)
@@ -128,205 +141,144 @@ func TestSteadyProducerLeavesTheOutbox(t *testing.T) {
 	})
 }
 
-func TestGreedyQueuesLeaveRoom(t *testing.T) {
+func TestRefusalShowsUntilTheQueueMovesOrTheOutboxIsEmpty(t *testing.T) {
 	t.Parallel()
-	backlogs := map[string]Backlog{}
-	greedy := []string{"greedy"}
-	for i := range 300 {
-		for _, size := range []int{60_000, 1000, 1} {
-			j := Job{Queue: fmt.Sprint("q", i), Command: make([]byte, size), Number: 1}
-			for admits(backlogs, &Put{Job: j, User: greedy}) {
-				backlogs[j.Queue] = backlogOf(backlogs, j.Queue, greedy).with(j)
-			}
-		}
-	}
-	// Each queue takes half of what is left. The second gets about a quarter of MaxBytes, so a fifth of MaxBytes is a
-	// safe lower bound.
-	if backlogs["q0"].Bytes > MaxBytes/2 || backlogs["q1"].Bytes < MaxBytes/5 {
-		t.Errorf("the first two queues have %d and %d bytes", backlogs["q0"].Bytes, backlogs["q1"].Bytes)
-	}
-	if !admits(backlogs, &Put{Job: Job{Queue: "alarm", Command: make([]byte, 50)}, User: []string{"small"}}) {
-		t.Error("a small user finds no room")
-	}
-}
-
-func TestRefusalShowsUntilTheQueueMoves(t *testing.T) {
-	t.Parallel()
-	b := open(t, nil)
-	// With its overhead, this job is just beyond the half that one queue may take.
-	err := b.Add(Put{Job: Job{Queue: "q", Command: make([]byte, MaxBytes/2)}})
-	if !errors.Is(err, ErrFull) || b.State().Refusal.Queue != "q" {
-		t.Errorf("%v, %+v", err, b.State())
-	}
-	must(t, b.Add(putOf("short")))
-	must(t, b.State().Refusal.Why)
-}
-
-func TestRefusalEndsWithTheLastJob(t *testing.T) {
-	t.Parallel()
-	b := open(t, nil)
-	for name, empty := range map[string]func(){
-		"forwarded": func() { b.Forwarded(b.State().Backlogs[0], jobsOf(t, b)) },
-		"dropped":   func() { _, err := b.Drop("q"); must(t, err) },
+	for name, c := range map[string]struct {
+		refused string
+		end     func(*Box)
+	}{
+		"a smaller job fits":       {"q", func(b *Box) { must(t, b.Add(putOf("short"))) }},
+		"the last job has gone":    {"other", func(b *Box) { forward(b, jobsOf(t, b)) }},
+		"the last job was dropped": {"other", func(b *Box) { _, err := b.Drop("q"); must(t, err) }},
 	} {
-		must(t, b.Add(putOf("short")))
-		if err := b.Add(Put{Job: Job{Queue: "other", Command: make([]byte, MaxBytes/2)}}); !errors.Is(err, ErrFull) {
-			t.Fatal(err)
+		b := open(t)
+		must(t, b.Add(putOf("first")))
+		b.cardRoom = func() (int64, error) { return 0, nil }
+		err := b.Add(Put{Job: Job{Queue: c.refused, Command: make([]byte, minSegmentBytes)}})
+		if !errors.Is(err, ErrCardFull) || b.State().Refusal.Queue != c.refused {
+			t.Errorf("%s: %v, %+v", name, err, b.State())
 		}
-		empty()
+		c.end(b)
 		if why := b.State().Refusal.Why; why != nil {
-			t.Errorf("the last job is %s, but the refusal stays: %v", name, why)
+			t.Errorf("%s, but the refusal stays: %v", name, why)
 		}
 	}
 }
 
-func TestOldestAcceptedKeyIsForgotten(t *testing.T) {
+func TestTheSpaceReturnsAndTheKeysStay(t *testing.T) {
 	t.Parallel()
-	b := open(t, nil)
-	addMany(t, b, maxAcceptedKeys+1)
-	for _, b := range []*Box{b, open(t, contentOf(t, b))} {
-		if known, _ := b.Accepted("reading 0", 0); known || len(b.acceptedKeys) != maxAcceptedKeys {
-			t.Errorf("%d accepted keys; the first is known: %v", len(b.acceptedKeys), known)
+	const jobs = 20_000
+	b := open(t)
+	addMany(t, b, 0, jobs)
+	full := b.State().Backlogs[0].Bytes
+	forward(b, jobsOf(t, b)[:jobs*3/4])
+	b.Sweep()
+	b = reboot(t, b)
+	if bl := b.State().Backlogs[0]; bl.Jobs() != jobs/4 || bl.Bytes > full/2 || textsOf(jobsOf(t, b))[0] != "reading 15000" {
+		t.Errorf("%d jobs are left in %d of %d bytes", bl.Jobs(), bl.Bytes, full)
+	}
+	forward(b, jobsOf(t, b))
+	b.Sweep()
+	b = reboot(t, b)
+	if left := bytesOnCard(t, b) - b.keys.files.bytes(); left > 0 {
+		t.Errorf("%d bytes are left beside the keys", left)
+	}
+	for i := range jobs {
+		if !b.Knows(fmt.Sprint("reading ", i)) {
+			t.Fatalf("the key of job %d is forgotten", i)
 		}
 	}
 }
 
-func TestDamageIsReportedAndTheRestIsKept(t *testing.T) {
+func TestOldestKeysAreForgottenAndTheirFilesGo(t *testing.T) {
 	t.Parallel()
-	const jobs = 200
-	whole := open(t, nil)
-	addMany(t, whole, jobs)
-	content := contentOf(t, whole)
-	// 0x4a is CBOR's head of ten bytes. Without it, "reading 7" also matches if its random checksum begins with a 7.
-	one := open(t, bytes.ReplaceAll(content, []byte("\x4areading 77"), []byte("\x4areading 78")))
-	if got := len(jobsOf(t, one)); got != jobs-1 || one.Damaged() == "" {
-		t.Errorf("%d jobs are left beside %q", got, one.Damaged())
-	}
-	damaged := [][]byte{{}, []byte("text"), content[:len(content)/2]}
-	for at := 0; at < len(content); at += pageSize {
-		noisy := bytes.Clone(content)
-		_, _ = rand.NewChaCha8([32]byte{}).Read(noisy[at+8 : at+200])
-		damaged = append(damaged, noisy)
-	}
-	for i, data := range damaged {
-		b := open(t, data)
-		left := len(jobsOf(t, b))
-		if left != jobs && b.Damaged() == "" {
-			t.Errorf("damage %d: %d jobs are left, without a report", i, left)
+	// So many keys make the chain of keys large enough to be written anew.
+	const keys = 2*maxAcceptedKeys + 10_000
+	b := open(t)
+	for i := range keys {
+		b.keys.remember(Job{Key: fmt.Append(nil, i), Repeatable: true, Position: leastStart})
+		if i%keysInWrite == 0 {
+			must(t, b.keys.save())
 		}
-		must(t, b.Add(putOf("new")))
-		if got := len(jobsOf(t, open(t, contentOf(t, b)))); got != left+1 {
-			t.Errorf("damage %d: %d jobs after a restart, want %d", i, got, left+1)
+	}
+	must(t, b.keys.save())
+	for _, b := range []*Box{b, reboot(t, b)} {
+		const oldest = keys - maxAcceptedKeys
+		if b.Knows(fmt.Sprint(oldest-1)) || !b.Knows(fmt.Sprint(oldest)) || len(b.keys.sums) != maxAcceptedKeys || bytesOnCard(t, b) > maxKeyBytes {
+			t.Errorf("%d keys are known, in %d bytes", len(b.keys.sums), bytesOnCard(t, b))
 		}
 	}
 }
 
-// pagesInUse asks bbolt for the kind of each page of the newest commit. An overflow page has the kind "overflow".
-func pagesInUse(t *testing.T, b *Box) map[int]string {
-	kinds := map[int]string{}
-	must(t, b.view(func(tx *bolt.Tx) error {
-		for id := 0; ; id++ {
-			page, err := tx.Page(id)
-			if page == nil {
-				return err
-			}
-			if page.Type == "free" {
-				continue
-			}
-			kinds[id] = page.Type
-			if id == int(tx.Cursor().Bucket().Root()) {
-				kinds[id] = "root"
-			}
-			for range page.OverflowCount {
-				id++
-				kinds[id] = "overflow"
-			}
-		}
-	}))
-	return kinds
-}
-
-func TestADamagedPageCostsOnlyItsJobs(t *testing.T) {
+func TestDropForgetsOnlyTheKeysOfItsJobs(t *testing.T) {
 	t.Parallel()
-	const small, large = 200, 6
-	whole := open(t, nil)
-	for i := range small + large {
-		text := fmt.Sprintf("job %03d ", i)
-		p := putOf(text)
-		if i >= small {
-			p.Command = bytes.Repeat(p.Command, pageSize/len(text))
-		}
-		whole.pending = append(whole.pending, &pendingPut{Put: p})
+	b := open(t)
+	// Several segments make some of the keys saved ones.
+	for i := range 10 {
+		addMany(t, b, 100*i, 100)
 	}
-	must(t, whole.Add(putOf("the last")))
-	must(t, whole.Add(putOf("the newest commit")))
-	content := contentOf(t, whole)
-	jobs := jobsOf(t, whole)
-	kinds := pagesInUse(t, whole)
-
-	// A job lies in the pages of its record, and is found through the first page of its leaf.
-	hit := map[int]int{}
-	for _, j := range jobs {
-		key := jobKey(j.Queue, j.Number)
-		value, err := encode(key, j)
-		must(t, err)
-		record := append(key, value...)
-		at := -1
-		for at < 0 || kinds[at/pageSize] == "" { // free pages have older copies
-			at += 1 + bytes.Index(content[at+1:], record)
-		}
-		leaf := at / pageSize
-		for kinds[leaf] == "overflow" {
-			leaf--
-		}
-		hit[leaf]++
-		for id := max(at/pageSize, leaf+1); id <= (at+len(record)-1)/pageSize; id++ {
-			hit[id]++
-		}
+	other := putOf("other")
+	other.Queue = "other"
+	must(t, b.Add(other))
+	forward(b, jobsOf(t, b)[:10])
+	if dropped, err := b.Drop("q"); dropped != 990 {
+		t.Fatalf("%d jobs are dropped: %v", dropped, err)
 	}
-
-	seen := map[string]int{}
-	for id, kind := range kinds {
-		damaged := bytes.Clone(content)
-		clear(damaged[id*pageSize:][:pageSize])
-		b := open(t, damaged)
-		must(t, b.State().Failure)
-		lost := len(jobs) - len(jobsOf(t, b))
-		seen[kind]++
-		t.Logf("page %d (%s): %d of %d jobs are lost", id, kind, lost, len(jobs))
-		switch kind {
-		case "leaf", "overflow", "branch":
-			if lost > hit[id] {
-				t.Errorf("page %d (%s) has %d jobs, but %d are lost", id, kind, hit[id], lost)
-			}
-		default:
-			if lost > 1 {
-				t.Errorf("page %d (%s) costs %d jobs, more than the newest commit has", id, kind, lost)
-			}
+	for _, b := range []*Box{b, reboot(t, b)} {
+		if !b.Knows("reading 9") || !b.Knows("other") || len(b.keys.sums) != 11 {
+			t.Errorf("%d keys are known", len(b.keys.sums))
 		}
-		if lost > 0 && b.Damaged() == "" && kind != "meta" { // a damaged meta page looks like a power cut
-			t.Errorf("page %d (%s): %d jobs are lost without a report", id, kind, lost)
-		}
-	}
-	// The five kinds are meta, root, branch, leaf and overflow.
-	if len(seen) != 5 {
-		t.Errorf("the file lacks a kind of page: %v", seen)
 	}
 }
 
-func TestACutOffFileKeepsTheJobsBeforeTheCut(t *testing.T) {
+// A device that is switched on for each reading must not begin a file each time.
+func TestRestartsContinueTheNewestSegment(t *testing.T) {
 	t.Parallel()
-	whole := open(t, nil)
-	addMany(t, whole, 200)
-	must(t, whole.Add(putOf("frees pages for the next root")))
-	large := putOf("large")
-	large.Command = make([]byte, 8*pageSize)
-	must(t, whole.Add(large)) // only its leaf is too large for the free pages
-	kinds := pagesInUse(t, whole)
-	last := slices.Max(slices.Collect(maps.Keys(kinds)))
-	b := open(t, contentOf(t, whole)[:last*pageSize])
-	// The cut costs only the last leaf, which holds far fewer than 50 of the 200 small jobs.
-	if got := len(jobsOf(t, b)); got < 150 || b.Damaged() == "" {
-		t.Errorf("without the last page (%s), %d jobs are left beside %q", kinds[last], got, b.Damaged())
+	b := open(t)
+	for i := range 3 {
+		addMany(t, b, i, 1)
+		b = reboot(t, b)
+	}
+	if got := textsOf(jobsOf(t, b)); len(got) != 3 || bytesOnCard(t, b) != minSegmentBytes {
+		t.Errorf("%q are in %d bytes", got, bytesOnCard(t, b))
+	}
+}
+
+func TestOpenReadsOnlyTheNewestSegment(t *testing.T) {
+	t.Parallel()
+	b := open(t)
+	addMany(t, b, 0, 40_000)
+	bl, _ := b.backlog("q")
+	// A reader would fail at a folder.
+	for _, s := range bl.files.segments[:len(bl.files.segments)-1] {
+		must(t, errors.Join(os.Remove(b.folder.pathOf(s)), os.Mkdir(b.folder.pathOf(s), 0o700)))
+	}
+	b = reboot(t, b)
+	if _, _, err := b.Read("q", 0, 1, 1); b.State().Backlogs[0].Jobs() != 40_000 || !b.Knows("reading 0") || !errors.Is(err, syscall.EISDIR) {
+		t.Errorf("the outbox has %+v, and its first job gives %v", b.State(), err)
+	}
+}
+
+func TestAFailedWriteIsFinal(t *testing.T) {
+	t.Parallel()
+	for _, failing := range []string{"write", "sync"} {
+		b := open(t)
+		must(t, b.Add(putOf("kept")))
+		faults := 1
+		b.folder.tap = func(op, path string, _ int64, _ int) error {
+			if op != failing || faults == 0 {
+				return nil
+			}
+			faults--
+			return &fs.PathError{Op: "write", Path: path, Err: syscall.ENOSPC}
+		}
+		for _, text := range []string{"refused", "refused too"} {
+			if err := b.Add(putOf(text)); !errors.Is(err, ErrFailed) {
+				t.Errorf("after a failed %s, a put gets %v", failing, err)
+			}
+		}
+		if got := textsOf(jobsOf(t, b)); !slices.Equal(got, []string{"kept"}) {
+			t.Errorf("after a failed %s, the forwarder gets %q", failing, got)
+		}
 	}
 }

@@ -40,7 +40,7 @@ func (p *Planner) Plan(front []Job, knows func(key string) bool) Proposal {
 	if name := first.name(); p.job != name {
 		*p = Planner{job: name, alone: first.Proposed}
 	}
-	groupKey := fmt.Sprintf("%s/%d+", p.job, p.refusals)
+	groupKey := first.groupKey(p.refusals)
 	// This group was proposed before. Its stored result says how many of the jobs the cluster has taken, so no job is
 	// left out here: nothing is stored again.
 	if knows(groupKey) {
@@ -54,18 +54,18 @@ func (p *Planner) Plan(front []Job, knows func(key string) bool) Proposal {
 	if p.alone {
 		return Proposal{Key: ownKey, Jobs: front[:1], Known: known}
 	}
-	// A later job goes alone if the cluster may have it under the job's own key. In a group it would be stored a second
-	// time.
-	goesAlone := func(j Job) bool { return j.Proposed || knows(j.ownKey(0)) }
-	return Proposal{Key: groupKey, Jobs: groupOf(front, goesAlone), Grouped: true}
+	// A later job would be stored a second time if the cluster has it under the job's own key, or in a group that begins
+	// with it. The latter happens after damage has split the group before.
+	mayBeKnown := func(j Job) bool { return j.Proposed || knows(j.ownKey(0)) || knows(j.groupKey(0)) }
+	return Proposal{Key: groupKey, Jobs: groupOf(front, mayBeKnown), Grouped: true}
 }
 
-// groupOf returns the first job, and the following jobs up to one that must go alone. It also stops at a gap in the
+// groupOf returns the first job, and the following jobs up to one that stops the group. It also stops at a gap in the
 // numbers and at a new series. A repeated proposal only gets the count of the first result. If a job had been lost or
 // added in between, that count would confirm a job which the cluster never got.
-func groupOf(front []Job, goesAlone func(Job) bool) []Job {
+func groupOf(front []Job, stops func(Job) bool) []Job {
 	for i := 1; i < len(front); i++ {
-		if !front[i].follows(front[i-1]) || goesAlone(front[i]) {
+		if !front[i].follows(front[i-1]) || stops(front[i]) {
 			return front[:i]
 		}
 	}
@@ -73,6 +73,8 @@ func groupOf(front []Job, goesAlone func(Job) bool) []Job {
 }
 
 func (j Job) name() string { return fmt.Sprintf("outbox/%x/%x", j.Series, j.Number) }
+
+func (j Job) groupKey(refusals int) string { return fmt.Sprintf("%s/%d+", j.name(), refusals) }
 
 // ownKey returns the idempotency key of a job that is proposed alone. Until the first refusal that is the key of the
 // direct put, if there is one, because the cluster may already have the job under that key.

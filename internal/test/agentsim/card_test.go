@@ -23,8 +23,9 @@ const (
 	fastFlush = 2 * time.Millisecond
 )
 
-// card is the storage of a device for one boot. It slows down and refuses the operations on the log, and remembers
-// the writes since the last transaction. All other files are written in no time, so no power cut falls into them.
+// card is the storage of a device for one boot. It slows down and refuses the operations on the log and the outbox, and
+// remembers the writes that a power cut may tear. All other files are written in no time, so no power cut falls into
+// them.
 type card struct {
 	dir   string
 	count func(name string)
@@ -35,12 +36,15 @@ type card struct {
 	dead    bool
 	writes  []overwritten
 	flushed int // number of writes
+	// inOutbox has the writes to a file of the outbox that are being flushed.
+	inOutbox []overwritten
 }
 
-// overwritten is the content of a part of the log before a write.
+// overwritten is the content of a part of a file before a write.
 type overwritten struct {
-	off int64
-	old []byte
+	name string
+	off  int64
+	old  []byte
 }
 
 func (c *card) set(flush time.Duration, full bool) {
@@ -76,13 +80,33 @@ func (c *card) before(op string, off int64, n int) error {
 		c.count("faults: a log could not grow")
 		return syscall.ENOSPC
 	case op == "write":
-		return c.noteWrite(off, n)
+		return c.noteWrite(&c.writes, logName, off, n)
 	case op == "sync":
 		c.flushed = len(c.writes)
 	case op == "commit":
 		c.forgetWrites()
 	}
 	return nil
+}
+
+func (c *card) beforeInOutbox(op, path string, off int64, n int) error {
+	time.Sleep(c.duration(op))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case c.dead:
+		return syscall.EIO
+	case op == "write":
+		return c.noteWrite(&c.inOutbox, path[len(c.dir):], off, n)
+	}
+	c.inOutbox = nil
+	return nil
+}
+
+func (c *card) flushesOutbox() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.inOutbox) > 0
 }
 
 func (c *card) duration(op string) time.Duration {
@@ -97,17 +121,17 @@ func (c *card) duration(op string) time.Duration {
 	return 0
 }
 
-func (c *card) noteWrite(off int64, n int) error {
-	f, err := os.Open(filepath.Join(c.dir, logName))
+func (c *card) noteWrite(into *[]overwritten, name string, off int64, n int) error {
+	f, err := os.Open(filepath.Join(c.dir, name))
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	w := overwritten{off, make([]byte, n)}
+	w := overwritten{name, off, make([]byte, n)}
 	if _, err := f.ReadAt(w.old, off); err != nil {
 		return err
 	}
-	c.writes = append(c.writes, w)
+	*into = append(*into, w)
 	return nil
 }
 
@@ -116,18 +140,25 @@ func (c *card) cutPower(dir string) (*card, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.dead = true
-	next := &card{dir: dir, count: c.count, flush: c.flush, full: c.full, writes: c.writes, flushed: c.flushed}
+	next := &card{dir: dir, count: c.count, flush: c.flush, full: c.full, writes: c.writes, flushed: c.flushed, inOutbox: c.inOutbox}
 	return next, copyDir(c.dir, dir)
 }
 
-// lose leaves some part of the unflushed writes in the log, and treats so many flushed ones alike.
+// lose leaves some part of the unflushed writes, and treats so many flushed writes of the log alike.
 func (c *card) lose(flushed int, mode powercut.Mode, seed uint64) error {
 	doubtful := c.writes[max(c.flushed-flushed, 0):]
+	inOutbox := c.inOutbox
 	c.forgetWrites()
+	c.inOutbox = nil
+	return errors.Join(c.tear(doubtful, mode, seed), c.tear(inOutbox, mode, seed))
+}
+
+// tear leaves some part of the writes to one file.
+func (c *card) tear(doubtful []overwritten, mode powercut.Mode, seed uint64) error {
 	if len(doubtful) == 0 {
 		return nil
 	}
-	name := filepath.Join(c.dir, logName)
+	name := filepath.Join(c.dir, doubtful[0].name)
 	content, err := os.ReadFile(name)
 	if err != nil {
 		return err

@@ -31,6 +31,8 @@ type device struct {
 	boots  uint64
 	// last is the state of the agent at the last power cut, if it was a member.
 	last *api.Node
+	// outboxHasGarbage means that a power cut may have spoiled a block of the outbox.
+	outboxHasGarbage bool
 
 	mu     sync.Mutex
 	power  context.Context // of the newest boot
@@ -83,6 +85,10 @@ func (d *device) boot(forgotten int) {
 	mode := oneOf(w.dice, powercut.Modes()...)
 	w.note("%s boots; %d writes were not flushed, %d of %d flushed ones are in doubt too: %v",
 		d.name, len(d.card.writes)-d.card.flushed, min(forgotten, d.card.flushed), d.card.flushed, mode)
+	if d.card.flushesOutbox() {
+		w.count("faults: a write to an outbox was torn")
+		d.outboxHasGarbage = d.outboxHasGarbage || mode == powercut.Garbage
+	}
 	w.must(d.card.lose(forgotten, mode, w.seed))
 	cfg, err := config.ForProgram(d.card.dir, w.settings(d))
 	w.must(err)
@@ -118,6 +124,7 @@ func (d *device) platform(power context.Context) agent.Platform {
 	return agent.Platform{
 		Boot:           d.boots,
 		LogOptions:     d.card.logOptions,
+		OutboxTap:      d.card.beforeInOutbox,
 		Addresses:      func([]string) []netip.Addr { return []netip.Addr{netip.MustParseAddr("192.168.178.100")} },
 		WatchAddresses: func(context.Context) <-chan struct{} { return nil },
 		Listen: func(string, string) (net.Listener, error) {

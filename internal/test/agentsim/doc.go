@@ -4,7 +4,7 @@
 //	go test ./internal/test/agentsim -seed 17 -seeds 1 -count 20
 //
 // The agents and their clients are the shipped code, on real files. Models replace the sockets, the network and the
-// broker (network_test.go), and decide what a card keeps in a power cut (card_test.go).
+// broker (network_test.go), and decide what a card keeps of its log and its outbox in a power cut (card_test.go).
 //
 // A seed plays some rounds (sim_test.go). In each, programs on all devices use keys, watches, transactions, locks,
 // commands, queues, subscriptions and the outbox, while faults strike (faults_test.go) and an operator changes the members

@@ -21,6 +21,7 @@ var faults = []struct {
 	{"power cut", 2, func(_ *world, d *device) { d.cutPower() }},
 	{"short power cut", 4, (*world).reboot},
 	{"power cut of all", 1, func(w *world, _ *device) { w.rebootAll() }},
+	{"power cut within a put into an outbox", 2, (*world).rebootWithinPut},
 	{"restart of an agent", 1, (*world).restartAgent},
 	{"pulled cable", 2, func(w *world, d *device) { w.network.change(func(b *breaks) { b.unplugged[d.place] = true }) }},
 	{"pulled cable for a TTL", 2, (*world).isolate},
@@ -72,6 +73,17 @@ func (w *world) reboot(d *device) {
 	d.cutPower()
 	time.Sleep(w.dice.upTo(2 * time.Second))
 	w.switchOn(d)
+}
+
+// rebootWithinPut pulls the cable of a device, so that its programs need the outbox, and waits some time for a flush there.
+func (w *world) rebootWithinPut(d *device) {
+	const flush = 100 * time.Millisecond
+	w.network.change(func(b *breaks) { b.unplugged[d.place] = true })
+	d.card.set(flush, false)
+	for end := time.Now().Add(10 * time.Second); d.isOn() && !d.card.flushesOutbox() && time.Now().Before(end); {
+		time.Sleep(flush / 2)
+	}
+	w.reboot(d)
 }
 
 // restartAgent spares a device that may be joining. That call can outlast its agent, and only the end of a real

@@ -258,6 +258,9 @@ func (w *world) drainJobs() {
 			if len(s.Outbox.Queues) > 0 {
 				return fmt.Errorf("the outbox of %s has %+v", d.name, s.Outbox.Queues)
 			}
+			if s.Outbox.Damaged != "" && !d.outboxHasGarbage {
+				return fmt.Errorf("the outbox of %s takes a torn write for damage", d.name)
+			}
 			for _, q := range s.Queues {
 				if q.Waiting+q.Running+q.Paused+q.Failed > 0 {
 					return fmt.Errorf("%s has the queue %+v", d.name, q)

@@ -30,7 +30,7 @@ const (
 var expected = []string{
 	"faults: a card lost flushed writes", "judged: a status of fine", "judged: events of watches", "judged: jobs",
 	"judged: jobs in an outbox", "judged: lone boots", "judged: lost logs", "judged: renewals of locks", "judged: transfers",
-	"judged: commands of watches", "judged: jobs of broken batches",
+	"faults: a write to an outbox was torn", "judged: commands of watches", "judged: jobs of broken batches",
 	"judged: commands of subscribers", "judged: repetitions for subscribers", "judged: refused commands", "subscribers: dead workers",
 	"subscribers: failed attempts", "subscribers: subscribes with commands left", "subscribers: unsubscribes with commands left",
 	"judged: writes through a gap", "members: added", "members: demoted", "members: removed", "members: renamed",

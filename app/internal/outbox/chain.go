@@ -1,0 +1,250 @@
+package outbox
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"sync"
+)
+
+const (
+	// A new segment is as large as its whole chain, within these bounds. So a short gap in the network writes little,
+	// and a long one makes few files. A segment is larger only if one write needs that.
+	minSegmentBytes = 16 << 10
+	maxSegmentBytes = 256 << 10
+	// leastStart is the lowest first position of a chain. The start is random, so that a position also tells the chain.
+	leastStart = 1 << 50
+)
+
+// chain is a series of segments, which gets records at one end and loses them at the other. Any goroutine may call
+// recordsAfter. The callers of the other methods hold Box.writing.
+type chain struct {
+	folder *folder
+	name   string
+	tail   tail
+
+	// mu is held while the fields below or the files change, and while a reader uses them. It is not held during the
+	// flush of an append, so a producer does not slow the forwarder down.
+	mu       sync.Mutex
+	segments []segment
+	// last is the newest position that is durable.
+	last uint64
+	// noted has the first position of each segment whose damage has been noted since Open.
+	noted map[uint64]bool
+}
+
+func newChain(f *folder, name string) *chain {
+	return &chain{folder: f, name: name, last: leastStart + rand.Uint64N(leastStart), noted: map[uint64]bool{}}
+}
+
+// load takes over the segments of an earlier run, and returns the records of the newest one.
+func (c *chain) load(segments []segment) ([]record, error) {
+	c.segments = segments
+	newest := c.newest()
+	if err := settle(c.folder.pathOf(newest)); err != nil {
+		return nil, err
+	}
+	found, err := c.read(newest, 0)
+	// Damage may have taken the newest jobs. Their positions are not used again if the name of a file has them.
+	c.last = max(newest.first, c.gone())
+	for _, r := range found.records {
+		c.last = max(c.last, r.last())
+	}
+	c.tail = tail{home: found.usedBlocks}
+	// A damaged segment gets no more records. If the card read a lost one again, two records would have one position.
+	if found.spoiledBytes > 0 {
+		c.tail.home = newest.size / blockBytes
+	}
+	return found.records, err
+}
+
+func (c *chain) newest() segment { return c.segments[len(c.segments)-1] }
+
+// gone returns the position up to which the card knows that the records are no longer needed.
+func (c *chain) gone() uint64 {
+	if len(c.segments) == 0 {
+		return c.last
+	}
+	gone := c.segments[0].first - 1
+	for _, s := range c.segments {
+		gone = max(gone, s.gone)
+	}
+	return gone
+}
+
+func (c *chain) bytes() (sum int) {
+	for _, s := range c.segments {
+		sum += s.size
+	}
+	return sum
+}
+
+// indexOf returns the index of the segment that has a position, or of the nearest segment.
+func (c *chain) indexOf(position uint64) int {
+	i, _ := slices.BinarySearchFunc(c.segments, position+1, func(s segment, first uint64) int { return cmp.Compare(s.first, first) })
+	return max(i-1, 0)
+}
+
+// recordsAfter returns the records of one segment that end after a position, and the position at which that segment ends.
+func (c *chain) recordsAfter(after uint64) (records []record, end uint64, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	end = c.last
+	if len(c.segments) == 0 {
+		return nil, end, nil
+	}
+	i := c.indexOf(after + 1)
+	if i+1 < len(c.segments) {
+		end = c.segments[i+1].first - 1
+	}
+	found, err := c.read(c.segments[i], end)
+	// A record beyond the end is being flushed, and may never become durable.
+	return slices.DeleteFunc(found.records, func(r record) bool { return r.last() <= after || r.last() > end }), end, err
+}
+
+// read parses a segment whose records should reach up to end, and notes its damage. It fails if the note cannot be
+// flushed, because the card may then be failing as a whole, and no job may be skipped for that.
+func (c *chain) read(s segment, end uint64) (content, error) {
+	file, err := c.folder.read(s)
+	if err != nil {
+		return content{}, err
+	}
+	found, err := s.parse(file)
+	if err != nil {
+		return content{}, err
+	}
+	reached := s.first - 1
+	if n := len(found.records); n > 0 {
+		reached = found.records[n-1].last()
+	}
+	var damage string
+	switch {
+	case c.noted[s.first]:
+		return found, nil
+	case found.spoiledBytes > 0:
+		damage = fmt.Sprintf("%s: %d bytes of the file %s are damaged", c.name, found.spoiledBytes, s.fileName())
+	case reached < end:
+		damage = fmt.Sprintf("%s: %d jobs are missing after the file %s", c.name, end-reached, s.fileName())
+	default:
+		return found, nil
+	}
+	if err := c.folder.noteDamage(damage); err != nil {
+		return content{}, err
+	}
+	c.noted[s.first] = true
+	return found, nil
+}
+
+// append gives the records their positions, and makes them durable. If they need a new segment, it first calls
+// beforeGrowth with the size of that segment, and stops at an error of that call.
+func (c *chain) append(records []record, beforeGrowth func(bytes int) error) error {
+	last := c.number(records)
+	if len(c.segments) > 0 {
+		next, writes := c.tail.with(c.newest().encode(records))
+		if writes[len(writes)-1].end()*blockBytes <= c.newest().size {
+			return c.overwrite(writes, next, last)
+		}
+	}
+	return c.appendSegment(records, beforeGrowth)
+}
+
+// number gives the records the next positions, and returns the last one.
+func (c *chain) number(records []record) (last uint64) {
+	last = c.last
+	for i := range records {
+		records[i].first = last + 1
+		last = records[i].last()
+	}
+	return last
+}
+
+func (c *chain) overwrite(writes []blockWrite, next tail, last uint64) error {
+	c.mu.Lock()
+	flush, err := c.folder.write(c.newest(), writes)
+	c.mu.Unlock()
+	if err == nil {
+		err = flush()
+	}
+	if err != nil {
+		// The cause is not wrapped, so a full card is final, too. The file may have a part of the records, and later
+		// records would get the same positions.
+		return fmt.Errorf("%v", err)
+	}
+	c.tail = next
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.last = last
+	return nil
+}
+
+// appendSegment is append into a new segment. A power cut leaves either all of the records or none.
+func (c *chain) appendSegment(records []record, beforeGrowth func(bytes int) error) error {
+	s := segment{chain: c.name, first: c.last + 1}
+	last := c.number(records)
+	payload := s.encode(records)
+	s.size = max(minSegmentBytes, min(c.bytes(), maxSegmentBytes), blocksFor(len(payload))*blockBytes)
+	if err := beforeGrowth(s.size); err != nil {
+		return err
+	}
+	if err := c.folder.create(s, s.seal(payload, 0, s.size/blockBytes)); err != nil {
+		return err
+	}
+	c.tail, _ = tail{}.with(payload)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.segments = append(c.segments, s)
+	c.last = last
+	return nil
+}
+
+// trim tells the card that the records up to a position are no longer needed, and deletes the segments that have no
+// others. Each flush keeps a power cut from undoing the step before it and leaving the step after it, which would
+// bring forwarded jobs back.
+func (c *chain) trim(gone uint64) error {
+	keep := c.indexOf(gone + 1)
+	if keep > 0 || gone < c.last {
+		if err := c.mark(keep, gone); err != nil {
+			return err
+		}
+		if err := c.folder.flush(); err != nil {
+			return err
+		}
+		if err := c.removeOldest(keep); err != nil || gone < c.last {
+			return err
+		}
+	}
+	if err := c.folder.flush(); err != nil {
+		return err
+	}
+	if err := c.removeOldest(1); err != nil {
+		return err
+	}
+	return c.folder.flush()
+}
+
+func (c *chain) mark(i int, gone uint64) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	marked := c.segments[i]
+	marked.gone = gone
+	if err := os.Rename(c.folder.pathOf(c.segments[i]), c.folder.pathOf(marked)); err != nil {
+		return err
+	}
+	c.segments[i] = marked
+	return nil
+}
+
+func (c *chain) removeOldest(n int) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, s := range c.segments[:n] {
+		if err := os.RemoveAll(c.folder.pathOf(s)); err != nil {
+			return err
+		}
+		delete(c.noted, s.first)
+		c.segments = c.segments[1:]
+	}
+	return nil
+}
