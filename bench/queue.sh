@@ -9,6 +9,7 @@
 #   bench/queue.sh -bench Batches/stream       wear and memory over a million readings; -readings N changes that number
 #   bench/queue.sh -bench Batches/wear         the wear without batches, and that of the outbox
 #   bench/queue.sh -bench Subscribers          commands a second with and without subscribers
+#   bench/queue.sh -bench Month                the start of an agent with a month of readings in its outbox, and the draining
 set -euo pipefail
 cd "$(dirname "$0")"
 

@@ -1691,13 +1691,13 @@ components:
         queues: {type: array, items: {$ref: "#/components/schemas/OutboxQueue"}, description: The queues that have jobs in it.}
         full: {$ref: "#/components/schemas/OutboxFull"}
         failure: {type: string, description: Why it takes no jobs until the agent restarts.}
-        damaged: {type: string, description: The path of a damaged file that was set aside.}
+        damaged: {type: string, description: The path of the note that says what was damaged.}
     OutboxQueue:
       type: object
       properties:
         name: {type: string, description: The name of the queue.}
         jobs: {type: integer, format: int64, description: The number of its jobs in the outbox.}
-        bytes: {type: integer, format: int64, description: Their size.}
+        bytes: {type: integer, format: int64, description: The size of their files.}
         obstacle: {$ref: "#/components/schemas/Obstacle"}
     Obstacle:
       type: object
@@ -1710,7 +1710,7 @@ components:
       description: The last refusal of a job.
       properties:
         queue: {type: string, description: The queue that was refused a job.}
-        card: {type: boolean, description: The card was full. Otherwise the outbox had reached a limit.}
+        card: {type: boolean, description: The card was nearly full. Otherwise the outbox had reached a limit.}
     Traffic:
       type: object
       description: The traffic of all transports since the agent started.

@@ -104,6 +104,9 @@ step_integration() {
 	step_integration_all -skip '^TestQueueThroughPowerCuts$/Mosquitto|^TestBankOnTheWeb$|^TestPython(Client|Queues)$/of_this_machine' -program-seeds 3 -readings 30000
 }
 
+# scripts/campaign.sh runs every fuzz test for longer.
+step_fuzz() { go_test ./app/internal/outbox -run '^$' -fuzz '^FuzzSegment$' -fuzztime 20s; }
+
 step_failover() { go_test_only "$short_failover" ./integration/systemd; }
 
 # The comparisons are a module of their own. Their tests check that they do the work they measure.
@@ -233,7 +236,7 @@ packages() { steps race embed; }
 first_steps() { steps failover demo short; }
 devices() { steps integration; }
 all_devices() { steps integration_all; }
-building() { at_low_priority release race_slow; }
+building() { at_low_priority release race_slow fuzz; }
 services() { steps systemd arm guest_image; }
 other_systems() { steps habits 32bit bench; }
 

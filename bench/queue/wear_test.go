@@ -9,8 +9,7 @@ import (
 )
 
 const (
-	wearSingles = 2000
-	// All readings without a quorum together fit into the outbox.
+	wearSingles   = 2000
 	outboxBatch   = 100
 	outboxBatched = 20_000
 )

@@ -172,7 +172,7 @@ func (b *Box) Claim(ctx context.Context, key string) (release func(), err error)
 // Accepted reports whether Add has stored this put before. It returns ErrKeyReused if the key came with another sum,
 // and an error if the files could not be read, since the answer is then unknown. The caller has claimed the key.
 func (b *Box) Accepted(key string, sum uint32) (bool, error) {
-	first, known := b.keys.sumOf(key)
+	first, known := b.keys.sumOf(digestOf([]byte(key)))
 	if known && first != sum {
 		return false, ErrKeyReused
 	}
@@ -181,7 +181,7 @@ func (b *Box) Accepted(key string, sum uint32) (bool, error) {
 
 // Knows reports whether Add has stored any put with this key.
 func (b *Box) Knows(key string) bool {
-	_, known := b.keys.sumOf(key)
+	_, known := b.keys.sumOf(digestOf([]byte(key)))
 	return known
 }
 

@@ -193,7 +193,7 @@ func TestTheSpaceReturnsAndTheKeysStay(t *testing.T) {
 func TestOldestKeysAreForgottenAndTheirFilesGo(t *testing.T) {
 	t.Parallel()
 	// So many keys make the chain of keys large enough to be written anew.
-	const keys = 2*maxAcceptedKeys + 10_000
+	const keys = 2*maxAcceptedKeys + 25_000
 	b := open(t)
 	for i := range keys {
 		b.keys.remember(Job{Key: fmt.Append(nil, i), Repeatable: true, Position: leastStart})
@@ -204,8 +204,8 @@ func TestOldestKeysAreForgottenAndTheirFilesGo(t *testing.T) {
 	must(t, b.keys.save())
 	for _, b := range []*Box{b, reboot(t, b)} {
 		const oldest = keys - maxAcceptedKeys
-		if b.Knows(fmt.Sprint(oldest-1)) || !b.Knows(fmt.Sprint(oldest)) || len(b.keys.sums) != maxAcceptedKeys || bytesOnCard(t, b) > maxKeyBytes {
-			t.Errorf("%d keys are known, in %d bytes", len(b.keys.sums), bytesOnCard(t, b))
+		if b.Knows(fmt.Sprint(oldest-1)) || !b.Knows(fmt.Sprint(oldest)) || len(b.keys.inOrder) != maxAcceptedKeys || bytesOnCard(t, b) > maxKeyBytes {
+			t.Errorf("%d keys are known, in %d bytes", len(b.keys.inOrder), bytesOnCard(t, b))
 		}
 	}
 }
@@ -225,8 +225,8 @@ func TestDropForgetsOnlyTheKeysOfItsJobs(t *testing.T) {
 		t.Fatalf("%d jobs are dropped: %v", dropped, err)
 	}
 	for _, b := range []*Box{b, reboot(t, b)} {
-		if !b.Knows("reading 9") || !b.Knows("other") || len(b.keys.sums) != 11 {
-			t.Errorf("%d keys are known", len(b.keys.sums))
+		if !b.Knows("reading 9") || !b.Knows("other") || len(b.keys.inOrder) != 11 {
+			t.Errorf("%d keys are known", len(b.keys.inOrder))
 		}
 	}
 }

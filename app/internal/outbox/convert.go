@@ -56,7 +56,9 @@ func (b *Box) convert(s Storage) error {
 	if err != nil {
 		return err
 	}
-	b.keys.apply(keyChange{Added: db.passKeysToJobs()})
+	for _, k := range db.passKeysToJobs() {
+		b.keys.addIfNew(k)
+	}
 	for _, name := range slices.Sorted(maps.Keys(db.jobs)) {
 		if err := b.convertJobs(name, db.jobs[name]); err != nil {
 			return fmt.Errorf("convert %s: %w", path, err)
@@ -175,7 +177,7 @@ func (db *database) add(bucket string, key, value []byte) bool {
 		if !decode(&k) {
 			return false
 		}
-		db.keys = append(db.keys, acceptedKey{Key: k.Key, Sum: k.Sum})
+		db.keys = append(db.keys, newAcceptedKey(k.Key, k.Sum, 0))
 		return true
 	case "lines":
 		var bounds struct {
@@ -195,7 +197,7 @@ func (db *database) add(bucket string, key, value []byte) bool {
 func (db *database) passKeysToJobs() (others []acceptedKey) {
 	sums := map[digest]uint32{}
 	for _, k := range db.keys {
-		sums[k.Key] = k.Sum
+		sums[k.digest()] = k.sum()
 	}
 	for _, jobs := range db.jobs {
 		for i := range jobs {
@@ -205,7 +207,7 @@ func (db *database) passKeysToJobs() (others []acceptedKey) {
 		}
 	}
 	return slices.DeleteFunc(db.keys, func(k acceptedKey) bool {
-		_, isLeft := sums[k.Key]
+		_, isLeft := sums[k.digest()]
 		return !isLeft
 	})
 }

@@ -58,7 +58,7 @@ func TestConvertedJobsKeepTheirKeys(t *testing.T) {
 		t.Errorf("a repeated put is new: %v", err)
 	}
 	if _, err := b.Drop("q"); err != nil || b.Knows("job 1") || !b.Knows("forwarded") {
-		t.Errorf("%d keys are known after the drop: %v", len(b.keys.sums), err)
+		t.Errorf("%d keys are known after the drop: %v", len(b.keys.inOrder), err)
 	}
 	if _, err := os.Stat(filepath.Join(dir, databaseName)); err == nil {
 		t.Error("the database is still there")

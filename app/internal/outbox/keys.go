@@ -1,7 +1,9 @@
 package outbox
 
 import (
+	"bytes"
 	"crypto/sha256"
+	"encoding/binary"
 	"slices"
 	"sync"
 
@@ -15,10 +17,10 @@ const (
 	// keysChain cannot be the name of a queue.
 	keysChain = "+keys"
 	// keysInRecord makes a record about a block, which is as much as damage should cost.
-	keysInRecord = 120
+	keysInRecord = 140
 	// keysInWrite nearly fills a segment.
 	keysInWrite = 64 * keysInRecord
-	// maxKeyBytes is the size at which the chain of keys is written anew. That is nearly twice what all keys take.
+	// maxKeyBytes is the size at which the chain of keys is written anew. That is about twice what all keys take.
 	maxKeyBytes = 4 << 20
 )
 
@@ -31,24 +33,30 @@ func digestOf(key []byte) digest {
 
 // acceptedKey records that a put with a caller's idempotency key was stored. It outlasts its job, because the cluster
 // does not learn the keys of the jobs in a group, and so could not recognise a repetition.
-type acceptedKey struct {
-	_   struct{} `cbor:",toarray"`
-	Key digest
-	Sum uint32
-	// Position is that of the job, or 0 for a job that an earlier release has forwarded.
-	Position uint64
+//
+// It has the digest of the key, Job.Sum and Job.Position, in big-endian order. The position is 0 for a job that an
+// earlier release has forwarded.
+type acceptedKey [len(digest{}) + 4 + 8]byte
+
+func newAcceptedKey(key digest, sum uint32, position uint64) acceptedKey {
+	return acceptedKey(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(key[:], sum), position))
 }
+
+func (k acceptedKey) digest() digest   { return digest(k[:]) }
+func (k acceptedKey) sum() uint32      { return binary.BigEndian.Uint32(k[len(digest{}):]) }
+func (k acceptedKey) position() uint64 { return binary.BigEndian.Uint64(k[len(digest{})+4:]) }
 
 // keyChange is a record of the chain of keys. It either adds keys, or forgets those of the jobs that were dropped.
 type keyChange struct {
-	Added []acceptedKey `cbor:"1,keyasint,omitempty"`
+	// Added has one acceptedKey after the other.
+	Added []byte `cbor:"1,keyasint,omitempty"`
 	// The dropped jobs have the positions above DroppedAfter, up to and including DroppedLast.
 	DroppedAfter uint64 `cbor:"2,keyasint,omitempty"`
 	DroppedLast  uint64 `cbor:"3,keyasint,omitempty"`
 }
 
 func (c keyChange) drops(k acceptedKey) bool {
-	return k.Position > c.DroppedAfter && k.Position <= c.DroppedLast
+	return k.position() > c.DroppedAfter && k.position() <= c.DroppedLast
 }
 
 // acceptedKeys has the remembered keys. A new key is durable as a part of its job. It is saved in the chain of keys only
@@ -56,25 +64,38 @@ func (c keyChange) drops(k acceptedKey) bool {
 // of the other methods hold Box.writing.
 type acceptedKeys struct {
 	files *chain
-	// The keys are in the order of their arrival, and the last so many are not saved.
-	inOrder []acceptedKey
+	// unsaved is the number of keys at the end of inOrder that the chain lacks.
 	unsaved int
 
-	mu   sync.Mutex
-	sums map[digest]uint32
+	// mu is held while the next two fields change, and by sumOf.
+	mu sync.Mutex
+	// inOrder has the keys in the order of their arrival.
+	inOrder []acceptedKey
+	// initials has the first byte of each of them. A search in it takes microseconds, whereas a map would take more memory
+	// than the keys, and would slow the start down.
+	initials []byte
 }
 
-func (a *acceptedKeys) sumOf(key string) (sum uint32, known bool) {
+func (a *acceptedKeys) sumOf(key digest) (sum uint32, known bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	sum, known = a.sums[digestOf([]byte(key))]
-	return sum, known
+	for i := 0; ; i++ {
+		skipped := bytes.IndexByte(a.initials[i:], key[0])
+		if skipped < 0 {
+			return 0, false
+		}
+		i += skipped
+		if a.inOrder[i].digest() == key {
+			return a.inOrder[i].sum(), true
+		}
+	}
 }
 
 func (a *acceptedKeys) load(segments []segment) error {
 	if _, err := a.files.load(segments); err != nil {
 		return err
 	}
+	a.inOrder = make([]acceptedKey, 0, min(a.files.last-a.files.gone(), 2*maxAcceptedKeys))
 	for after := a.files.gone(); after < a.files.last; {
 		records, end, err := a.files.recordsAfter(after)
 		if err != nil {
@@ -85,7 +106,12 @@ func (a *acceptedKeys) load(segments []segment) error {
 			if err := wire.Unmarshal(r.body, &change); err != nil {
 				return err
 			}
-			a.apply(change)
+			for rest := change.Added; len(rest) >= len(acceptedKey{}); rest = rest[len(acceptedKey{}):] {
+				a.add(acceptedKey(rest))
+			}
+			if change.DroppedLast != 0 {
+				a.remove(change)
+			}
 		}
 		after = end
 	}
@@ -93,41 +119,44 @@ func (a *acceptedKeys) load(segments []segment) error {
 	return nil
 }
 
+// remember adds the key of a job, unless it has none or the key is known.
 func (a *acceptedKeys) remember(j Job) {
 	if j.Repeatable {
-		a.apply(keyChange{Added: []acceptedKey{{Key: digestOf(j.Key), Sum: j.Sum, Position: j.Position}}})
+		a.addIfNew(newAcceptedKey(digestOf(j.Key), j.Sum, j.Position))
 	}
 }
 
-// apply changes the keys in memory.
-func (a *acceptedKeys) apply(change keyChange) {
+func (a *acceptedKeys) addIfNew(k acceptedKey) {
+	if _, known := a.sumOf(k.digest()); !known {
+		a.add(k)
+	}
+}
+
+func (a *acceptedKeys) add(k acceptedKey) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, k := range change.Added {
-		if _, known := a.sums[k.Key]; known {
-			continue
-		}
-		if len(a.inOrder) == maxAcceptedKeys {
-			delete(a.sums, a.inOrder[0].Key)
-			a.inOrder = a.inOrder[1:]
-		}
-		a.sums[k.Key] = k.Sum
-		a.inOrder = append(a.inOrder, k)
-		a.unsaved = min(a.unsaved+1, maxAcceptedKeys)
+	if len(a.inOrder) == maxAcceptedKeys {
+		a.inOrder = a.inOrder[1:]
+		a.initials = a.initials[1:]
 	}
-	if change.DroppedLast == 0 {
-		return
-	}
-	saved := len(a.inOrder) - a.unsaved
-	for i, k := range a.inOrder {
+	a.inOrder = append(a.inOrder, k)
+	a.initials = append(a.initials, k[0])
+	a.unsaved = min(a.unsaved+1, maxAcceptedKeys)
+}
+
+func (a *acceptedKeys) remove(change keyChange) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, k := range a.inOrder[len(a.inOrder)-a.unsaved:] {
 		if change.drops(k) {
-			delete(a.sums, k.Key)
-			if i >= saved {
-				a.unsaved--
-			}
+			a.unsaved--
 		}
 	}
 	a.inOrder = slices.DeleteFunc(a.inOrder, change.drops)
+	a.initials = a.initials[:0]
+	for _, k := range a.inOrder {
+		a.initials = append(a.initials, k[0])
+	}
 }
 
 // save writes the keys that are not saved yet. If the chain has grown large, it writes all keys, and removes the rest.
@@ -144,7 +173,11 @@ func (a *acceptedKeys) save() error {
 	for part := range slices.Chunk(keys, keysInWrite) {
 		var changes []keyChange
 		for added := range slices.Chunk(part, keysInRecord) {
-			changes = append(changes, keyChange{Added: added})
+			var change keyChange
+			for _, k := range added {
+				change.Added = append(change.Added, k[:]...)
+			}
+			changes = append(changes, change)
 		}
 		if err := a.write(changes...); err != nil {
 			return err
@@ -165,7 +198,7 @@ func (a *acceptedKeys) forget(after, last uint64) error {
 			return err
 		}
 	}
-	a.apply(change)
+	a.remove(change)
 	return nil
 }
 
@@ -176,7 +209,7 @@ func (a *acceptedKeys) write(changes ...keyChange) error {
 		if err != nil {
 			return err
 		}
-		records[i] = record{count: max(len(change.Added), 1), body: body}
+		records[i] = record{count: max(len(change.Added)/len(acceptedKey{}), 1), body: body}
 	}
 	return a.files.append(records, anySize)
 }

@@ -31,7 +31,7 @@ func Open(s Storage) *Box {
 		BacklogBegun: wakeup.New(),
 		folder:       f,
 		cardRoom:     func() (int64, error) { return cardRoom(s.DataDir) },
-		keys:         acceptedKeys{files: newChain(f, keysChain), sums: map[digest]uint32{}},
+		keys:         acceptedKeys{files: newChain(f, keysChain)},
 		writing:      make(chan struct{}, 1),
 		backlogs:     map[string]Backlog{},
 		claims:       map[string]chan struct{}{},

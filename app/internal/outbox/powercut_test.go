@@ -122,7 +122,7 @@ func TestPowerCutAtEveryWriteOfTheConversion(t *testing.T) {
 	openIn(t, dir)
 	afterEachCut(t, disk, first, func(at int, mode powercut.Mode, b *Box) {
 		if got := textsOf(jobsOf(t, b)); !slices.Equal(got, want) || !b.Knows("forwarded") || !b.Knows("job 0") {
-			t.Errorf("a cut at %d (%v) leaves %d of %d jobs, and %d keys", at, mode, len(got), len(want), len(b.keys.sums))
+			t.Errorf("a cut at %d (%v) leaves %d of %d jobs, and %d keys", at, mode, len(got), len(want), len(b.keys.inOrder))
 		}
 	})
 }

@@ -20,14 +20,15 @@ func TestFormat(t *testing.T) {
 	records, err := recordsOf([]Job{job})
 	must(t, err)
 	records[0].first = sample.first
-	keys, err := wire.Marshal(keyChange{Added: []acceptedKey{{Key: digestOf(job.Key), Sum: 9, Position: 7}}, DroppedAfter: 1, DroppedLast: 2})
+	key := newAcceptedKey(digestOf(job.Key), 9, 7)
+	keys, err := wire.Marshal(keyChange{Added: key[:], DroppedAfter: 1, DroppedLast: 2})
 	must(t, err)
 	payload := sample.encode(records)
 	sealed := sample.seal(payload, 0, 1)
 	got := fmt.Sprintf("%s %x %x %x %x %s", sample.fileName(), payload, sealed[sectorPayload:sectorBytes], sealed[blockBytes-4:], keys, job.groupKey(0))
 	const want = "a.b.4000000000000.2000.4000000000001 " +
 		"fe3dd32d9457a5ff0300000015000400000000000000000002a801416302417303416b04f5050106181a07f50809 18a39d5d 08dff82c " +
-		"a3018183508254c329a92850f6d539dd376f4816ee090702010302 outbox/73/1a/0+"
+		"a301581c8254c329a92850f6d539dd376f4816ee00000009000000000000000702010302 outbox/73/1a/0+"
 	if got != want {
 		t.Errorf("got %s", got)
 	}
