@@ -225,7 +225,8 @@ func TestOutboxOnFailingCard(t *testing.T) {
 	a.StartAlone()
 	putInOutbox(a, "b")
 	a.Must("init")
-	forwards(a, "a", "b")
+	// The card has kept the write whose flush has failed. The second try has written nothing.
+	forwards(a, "a", "refused", "b")
 }
 
 func TestOutboxWithDamagedFile(t *testing.T) {

@@ -84,6 +84,7 @@ func (w *world) rebootWithinPut(d *device) {
 		time.Sleep(flush / 2)
 	}
 	w.reboot(d)
+	w.repairDevice(d)
 }
 
 // restartAgent spares a device that may be joining. That call can outlast its agent, and only the end of a real
