@@ -29,18 +29,23 @@ func (q *queueAPI) ownJob(ctx context.Context, req *request) (queue.Job, <-chan 
 	if req.invalid != nil {
 		return queue.Job{}, nil, req.invalid
 	}
-	if j, isLast, changed := q.Queues.Attempt(req.name, id, receipt); isLast {
-		return j, changed, nil
-	}
-	// An agent that has just started may not know the attempt yet.
-	if err := q.Node.Barrier(ctx); err != nil {
-		return queue.Job{}, nil, readFailure(err)
-	}
-	j, isLast, changed := q.Queues.Attempt(req.name, id, receipt)
-	if !isLast {
+	j, isLast, changed, err := q.findAttempt(ctx, req.name, id, receipt)
+	if err == nil && !isLast {
 		return j, nil, jobLost(req.name, id, "was removed, or handed out again")
 	}
-	return j, changed, nil
+	return j, changed, err
+}
+
+// findAttempt is queue.App.Attempt for an agent that may have just started, and not know the attempt yet.
+func (q *queueAPI) findAttempt(ctx context.Context, name string, id uint64, receipt raft.Index) (j queue.Job, isLast bool, changed <-chan struct{}, err error) {
+	if j, isLast, changed = q.Queues.Attempt(name, id, receipt); isLast {
+		return j, true, changed, nil
+	}
+	if err := q.Node.Barrier(ctx); err != nil {
+		return queue.Job{}, false, nil, readFailure(err)
+	}
+	j, isLast, changed = q.Queues.Attempt(name, id, receipt)
+	return j, isLast, changed, nil
 }
 
 func jobLost(name string, id uint64, why string) error {
@@ -132,7 +137,43 @@ func endAttempt(kind queue.Kind) handlerOf[*queueAPI] {
 		if req.invalid != nil {
 			return nil, req.invalid
 		}
+		if kind == queue.Done {
+			return done{}, q.finish(ctx, req, c)
+		}
 		_, err := q.change(ctx, req, c)
 		return done{}, err
 	}
+}
+
+// finish commits a Done, unless it would remove jobs that it does not name. The check cannot be outdated by the commit,
+// because no job joins an attempt later.
+func (q *queueAPI) finish(ctx context.Context, req *request, c queue.Command) error {
+	j, isLast, _, err := q.findAttempt(ctx, req.name, c.ID, c.Receipt)
+	if err != nil {
+		return err
+	}
+	if isLast && j.State == queue.Running {
+		if err := checkWholeBatch(c, q.Queues.Batch(j)); err != nil {
+			return err
+		}
+	}
+	// As a batch of one, a command whose attempt has ended is removed only from the front, and so leaves no gap.
+	if j.Index != 0 {
+		c.Last = max(c.Last, c.ID)
+	}
+	_, err = q.change(ctx, req, c)
+	return err
+}
+
+// checkWholeBatch refuses a Done that names only a part of its running batch.
+func checkWholeBatch(c queue.Command, batch []queue.Job) error {
+	if len(batch) < 2 {
+		return nil
+	}
+	first := batch[0].ID
+	last := batch[len(batch)-1].ID
+	if c.ID == first && c.Last == last {
+		return nil
+	}
+	return badRequest("job %d is in a batch, which is done only as a whole; after the work on all its jobs, give id=%d and last=%d, or call FinishBatch in Go", c.ID, first, last)
 }

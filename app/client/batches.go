@@ -36,10 +36,20 @@ func askForBatch[T any](ctx context.Context, c *Client, r call, values [][]byte)
 	return ask[T](ctx, c, r)
 }
 
-// TakeJobs is TakeJob for a batch of up to size jobs. BeginJob, WatchJob, FinishJob, FailJob and ReturnJob take its
+// TakeJobs is TakeJob for a batch of up to size jobs. BeginJob, WatchJob, FinishBatch, FailJob and ReturnJob take its
 // first job, and count for the whole batch. Most programs use WorkInBatches of package held instead.
 func (c *Client) TakeJobs(ctx context.Context, queue, lock string, token uint64, size int, wait time.Duration) ([]api.Job, error) {
 	query := Fence{Lock: lock, Token: token}.addTo(url.Values{"wait": {wait.String()}, "batch": {strconv.Itoa(size)}})
 	taken, err := ask[api.Jobs](ctx, c.WithTimeout(0), queueCall(queue, "take", query)) // the agent adds the timeout to wait
 	return taken.Jobs, err
+}
+
+// FinishBatch removes all jobs of a TakeJobs, given the first of them. It may be repeated, and fails like FinishJob.
+func (c *Client) FinishBatch(ctx context.Context, first api.Job) error {
+	r := attemptCall(first, "done")
+	if first.Last != 0 {
+		r.query.Set("last", strconv.FormatUint(first.Last, 10))
+	}
+	_, _, err := c.read(ctx, r)
+	return err
 }

@@ -96,13 +96,9 @@ func (c *Client) TakeJob(ctx context.Context, queue, lock string, token uint64, 
 }
 
 // FinishJob removes a job of TakeJob. It may be repeated, like FailJob and ReturnJob. If the job has been handed
-// out again, the error has the code api.CodeJobLost.
+// out again, the error has the code api.CodeJobLost. The agent refuses a job that runs in a batch with others.
 func (c *Client) FinishJob(ctx context.Context, job api.Job) error {
-	r := attemptCall(job, "done")
-	if job.Last != 0 {
-		r.query.Set("last", strconv.FormatUint(job.Last, 10))
-	}
-	_, _, err := c.read(ctx, r)
+	_, _, err := c.read(ctx, attemptCall(job, "done"))
 	return err
 }
 

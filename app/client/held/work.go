@@ -109,7 +109,7 @@ func (o Options) settle(ctx context.Context, agent *client.Client, job api.Job, 
 	err := o.persist(telling, func() error {
 		switch result {
 		case done:
-			return agent.FinishJob(telling, job)
+			return agent.FinishBatch(telling, job)
 		case failed:
 			return agent.FailJob(telling, job, reason.Error())
 		case interrupted:

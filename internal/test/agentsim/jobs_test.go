@@ -229,7 +229,7 @@ func (p *program) doJobs(session api.Lock) bool {
 		return report("fails", func(ctx context.Context, j api.Job) error { return p.client.FailJob(ctx, j, "bad") })
 	}
 	recordAll(func(x *job) { x.worked = true })
-	if !report("finishes", p.client.FinishJob) {
+	if !report("finishes", p.client.FinishBatch) {
 		return false
 	}
 	recordAll(func(x *job) { x.finished = time.Now() })

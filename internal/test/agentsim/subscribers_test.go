@@ -160,11 +160,11 @@ func (p *program) attemptCommands(s *subscriber, taken []api.Job, leaseEnd time.
 		p.w.count("subscribers: dead workers")
 		// The report of a worker that was only suspended arrives after the end of its session.
 		if p.dice.chance(50) && p.pause(ttl+p.dice.upTo(ttl)) {
-			_ = p.report("finishes late", taken, p.client.FinishJob)
+			_ = p.report("finishes late", taken, p.client.FinishBatch)
 		}
 		return false
 	default:
-		_ = p.report("finishes", taken, p.client.FinishJob)
+		_ = p.report("finishes", taken, p.client.FinishBatch)
 	}
 	return true
 }
