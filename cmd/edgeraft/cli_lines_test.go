@@ -1,7 +1,7 @@
 package main
 
 import (
-	"context"
+	"errors"
 	"io"
 	"net/http"
 	"os"
@@ -23,9 +23,10 @@ func TestLines(t *testing.T) {
 		code        int
 		output      string
 	}{
-		"line ends":        {"propose --lines", "a\r\n\nb", []string{ok, ok}, []string{"a", "b"}, 0, "2\n"},
+		"line ends":        {"propose --lines", "a\r\n\nb\n", []string{ok}, []string{"a b"}, 0, "2\n"},
 		"one batch":        {put + " --json", "a\nb\nc\n", []string{ok}, []string{"a b c"}, 0, `{"lines":3}`},
-		"no last line end": {"propose --lines", "a", []string{ok}, []string{"a"}, 0, "line 1 has no line end"},
+		"no last line end": {"propose --lines", "a\nb", []string{ok}, []string{"a"}, 1, "line 2 has no line end"},
+		"UTF-16":           {put, "\xff\xfea\x00\r\x00\n\x00b\x00\r\x00\n\x00", []string{ok}, []string{"a b"}, 0, "2\n"},
 		"into the outbox":  {put, "a\n", []string{`{"outbox":true}`}, []string{"a"}, 0, "go into the outbox"},
 		"no input":         {put, "", nil, nil, 0, "0\n"},
 		"a full queue":     {"queue put --lines q", "a\nb\n", []string{refusalOf("queue_full"), ok}, []string{"a b", "a b"}, 0, "2\n"},
@@ -75,22 +76,30 @@ func TestLinesWithoutAnAgentReadNothing(t *testing.T) {
 		return 0, io.EOF
 	})
 	env := []string{"EDGERAFT_SOCKET=" + t.TempDir() + "/none", "EDGERAFT_CONFIG=" + os.DevNull}
-	if code := run(t.Context(), []string{"propose", "--lines"}, input, io.Discard, io.Discard, env); code != exitNo {
+	if code := run(t.Context(), []string{"propose", "--lines"}, input, io.Discard, io.Discard, env); code != exitUnreachable {
 		t.Errorf("exit code %d", code)
 	}
 }
 
-func TestLineThatASignalHasCutOffIsNotSent(t *testing.T) {
-	a := serveFake(t, "", answers(map[string]string{"GET /v1/status": status, "POST /v1/propose/batch": `{"index":7}`}))
-	ctx, signal := context.WithCancel(t.Context())
-	defer signal()
-	input := io.MultiReader(strings.NewReader("21.5\n21"), readFunc(func() (int, error) {
-		signal()
-		return 0, io.EOF
-	}))
-	var stderr strings.Builder
-	code := run(ctx, []string{"propose", "--lines"}, input, io.Discard, &stderr, []string{"EDGERAFT_SOCKET=" + a.socket, "EDGERAFT_CONFIG=" + os.DevNull})
-	if sent := strings.Join(a.seen(), "\n"); code != exitNo || strings.Contains(sent, `"21"`) || !strings.Contains(stderr.String(), "1 line is committed") {
-		t.Errorf("exit code %d and %q after %s", code, &stderr, sent)
+func TestLastLineNeedsNoLineEndOnlyInARegularFile(t *testing.T) {
+	const text = "21.5\n21"
+	path := t.TempDir() + "/readings"
+	written := os.WriteFile(path, []byte(text), 0o600)
+	file, opened := os.Open(path)
+	pipe, producer, made := os.Pipe()
+	_, sent := producer.WriteString(text)
+	if err := errors.Join(written, opened, made, sent, producer.Close()); err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	defer pipe.Close()
+	for input, want := range map[*os.File]int{file: exitDone, pipe: exitNo} {
+		a := serveFake(t, "", answers(map[string]string{"GET /v1/status": status, "POST /v1/propose/batch": `{"index":7}`}))
+		var stderr strings.Builder
+		code := run(t.Context(), []string{"propose", "--lines"}, input, io.Discard, &stderr, []string{"EDGERAFT_SOCKET=" + a.socket, "EDGERAFT_CONFIG=" + os.DevNull})
+		requests := strings.Join(a.seen(), "\n")
+		if code != want || strings.Contains(requests, `"21"`) != (input == file) || (stderr.Len() == 0) != (input == file) {
+			t.Errorf("%s: exit code %d and %q after %s", input.Name(), code, &stderr, requests)
+		}
 	}
 }

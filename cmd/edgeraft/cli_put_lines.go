@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/base64"
 	"encoding/json/v2"
@@ -48,7 +47,7 @@ func putOfLine(line []byte, ttl string) (api.Operation, error) {
 		return api.Operation{}, errors.New("it is not UTF-8; save the file as UTF-8")
 	}
 	var item keyLine
-	err := json.Unmarshal(bytes.TrimPrefix(line, []byte("\ufeff")), &item, json.RejectUnknownMembers(true))
+	err := json.Unmarshal(line, &item, json.RejectUnknownMembers(true))
 	if wrong, ok := errors.AsType[*json.SemanticError](err); ok && wrong.JSONPointer != "" {
 		return api.Operation{}, fmt.Errorf("the field %.40q is unknown or has the wrong type; an item has the texts key and value (or value_base64), "+
 			"and may have the whole numbers expires_in_ms and index; to split a whole list, use jq -c '.items[]'", wrong.JSONPointer.LastToken())

@@ -6,9 +6,11 @@ package lines
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 )
 
 // ErrTooLong means that a line exceeds the limit of the Reader.
@@ -25,17 +27,22 @@ type Line struct {
 // Reader is for one goroutine.
 type Reader struct {
 	in      io.Reader
-	portion int
+	portion []byte
 	limit   int
 
-	pending []byte // read, but not returned yet
+	decoder io.WriteCloser // writes to decoded
+	decoded bytes.Buffer
+	pending []byte // decoded, but not returned yet
 	count   int64
 	ended   error // of the input
 }
 
-// NewReader returns a Reader that reads up to portion bytes at a time, and lines of up to limit bytes.
+// NewReader returns a Reader that reads up to portion bytes at a time, and lines of up to limit bytes. A byte order
+// mark at the start of the input is no part of a line, and lines of UTF-16 that follow one become UTF-8.
 func NewReader(in io.Reader, portion, limit int) *Reader {
-	return &Reader{in: in, portion: portion, limit: limit}
+	r := &Reader{in: in, portion: make([]byte, portion), limit: limit}
+	r.decoder = newDecoder(&r.decoded)
+	return r
 }
 
 // Next waits for a line, and returns it with those that have arrived too. The last line needs no line end. An error
@@ -66,9 +73,13 @@ func (r *Reader) Next() (lines []Line, err error) {
 
 // read fills up to the next multiple of a portion. It needs new memory, because the caller may keep its lines.
 func (r *Reader) read() {
-	buffer := make([]byte, (len(r.pending)/r.portion+1)*r.portion)
-	kept := copy(buffer, r.pending)
-	n, err := r.in.Read(buffer[kept:])
-	r.pending = buffer[:kept+n]
-	r.ended = err
+	room := r.portion[len(r.pending)%len(r.portion):]
+	n, err := r.in.Read(room)
+	_, undecoded := r.decoder.Write(room[:n])
+	if errors.Is(err, io.EOF) && undecoded == nil {
+		undecoded = r.decoder.Close()
+	}
+	r.pending = slices.Concat(r.pending, r.decoded.Bytes())
+	r.decoded.Reset()
+	r.ended = cmp.Or(undecoded, err)
 }
