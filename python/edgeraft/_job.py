@@ -1,46 +1,15 @@
-"""Jobs, batches of jobs, and their values."""
+"""Jobs and batches of jobs."""
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 from typing import Any
 
-from . import _json
 from ._agent import Agent
 from ._attempt import Attempt
 from ._consumer import Consumer
-from ._item import Value, data_of
+from ._item import data_of
+from ._job_value import decode
 from ._taken import AsyncTaken, BlockingTaken, Taken
-
-
-def encode(value: Value) -> bytes:
-    """Returns the stored form of a value.
-
-    Text gets quotes only where it would pass for JSON, so that a shell script reads it as it was put.
-    """
-    if isinstance(value, (bytes, bytearray, memoryview)):
-        return bytes(value)
-    if type(value) is str:
-        plain = value.encode(errors="replace")
-        if decode(plain) == value:
-            return plain
-    return _json.encode(value)
-
-
-def decode(data: bytes) -> Any:
-    """Returns the value of JSON, or else text, or else the bytes."""
-    try:
-        text = data.decode()
-    except UnicodeDecodeError:
-        return data
-    try:
-        return json.loads(text, parse_constant=_refuse)
-    except (ValueError, RecursionError):
-        return text
-
-
-def _refuse(constant: str) -> None:
-    raise ValueError(f"{constant} is not JSON")
 
 
 def _seconds(milliseconds: int | None) -> float | None:
@@ -93,22 +62,30 @@ class AsyncJob(TakenJob, AsyncTaken):
 
 class TakenBatch(Taken):
     def __init__(self, agent: Agent, consumer: Consumer, delivery: Attempt) -> None:
-        self.jobs = [JobInfo(job) for job in delivery.jobs]
+        self._jobs = [JobInfo(job) for job in delivery.jobs]
+        self._handed_out = 0  # The program has got this many jobs from its furthest iterator.
         super().__init__(agent, consumer, delivery)
 
     def __iter__(self) -> Iterator[JobInfo]:
-        return iter(self.jobs)
+        for count, job in enumerate(self._jobs, 1):
+            self._handed_out = max(self._handed_out, count)
+            yield job
 
     def __len__(self) -> int:
-        return len(self.jobs)
+        return len(self._jobs)
 
     def __repr__(self) -> str:
-        return f"<batch of {len(self)} from job {self.jobs[0].id} of {self.jobs[0].queue}>"
+        return f"<batch of {len(self)} from job {self._jobs[0].id} of {self._jobs[0].queue}>"
+
+    def _unreached(self) -> str:
+        if self._handed_out == len(self):
+            return ""
+        return f"the with block has ended after {self._handed_out} of {len(self)} jobs; iterate over the whole batch"
 
 
 class Batch(TakenBatch, BlockingTaken):
     """Several jobs for one `with` block, whose end counts for all of them as for a `Job`. A failure counts against none of
-    several jobs, and each of them then comes in a batch of its own."""
+    several jobs, and each of them then comes in a batch of its own. A block that has not iterated to the last job fails, too."""
 
 
 class AsyncBatch(TakenBatch, AsyncTaken):

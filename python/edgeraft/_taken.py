@@ -1,7 +1,7 @@
 """The `with` block of a job or a batch. The way in which the block ends decides what the worker reports:
 
 - A normal end reports done. If the program has seen `lost`, the work has probably stopped early, so the job goes back, or fails
-  if it is overdue.
+  if it is overdue. If the program has not got all jobs of a batch, the batch fails.
 - An Exception, or SystemExit with an error, reports a failure.
 - KeyboardInterrupt, SystemExit without an error, and a cancellation give the job back.
 
@@ -16,7 +16,7 @@ from functools import partial
 from typing import TypeVar
 
 from ._agent import Agent
-from ._attempt import Attempt
+from ._attempt import Attempt, log
 from ._background import EXIT_WAIT_SECONDS
 from ._consumer import Consumer
 from ._http import run, when_dropped
@@ -50,6 +50,10 @@ class Taken:
     def _overdue(self) -> TimeoutError:
         return TimeoutError(f"{self._attempt.name} was stopped after max_time={self._attempt.limits.max_time}")
 
+    def _unreached(self) -> str:
+        """Returns the reason of a failure if the program has not got all jobs."""
+        return ""
+
     async def _exit(self, error: BaseException | None) -> None:
         background = self._consumer.background
         # A forked child must not report on its parent's job.
@@ -63,6 +67,9 @@ class Taken:
         finish = partial(self._consumer.finish, self._attempt)
         if error is None and self._attempt.lease.was_seen_lost():  # The block has probably stopped early, and `done` would lose the job.
             await background.call(self._agent.io, partial(finish, "return", b"", math.inf))
+        elif error is None and (unreached := self._unreached()):
+            log.warning("%s of the queue %r is not done: %s", self._attempt.name, self._attempt.job["queue"], unreached)
+            await background.call(self._agent.io, partial(finish, "fail", unreached.encode(), self._agent.timeout))
         elif error is None:
             await background.call(self._agent.io, partial(finish, "done", b"", math.inf))
         elif isinstance(error, Exception) or (isinstance(error, SystemExit) and error.code):

@@ -28,7 +28,8 @@ class TestQueues(OwnAgentTest):
         return self.queue.worker().get(PATIENCE)
 
     def test_values_come_back_in_order(self):
-        values = [{"bed": 3}, "3", 3, 2.5, None, True, "true", "", "bed ä", '"', "NaN", "\udcff", [], b"\xff\0", "[" * 5000]
+        values = [{"bed": 3}, "3", 3, 2.5, None, True, "true", "", "bed ä", '"', "NaN", "\udcff", [], b"\xff\0", "[" * 5000,
+                  "4E12", 4e12, 1e22, [1e-7, -0.0, 0.1 + 0.2], 10**30]
         ids = [self.queue.put(value) for value in values]
         with self.queue.worker() as worker:
             for id, value in zip(ids, values):
@@ -119,6 +120,36 @@ class TestQueues(OwnAgentTest):
             self.queue.put(value)
         self.assertEqual([(job.value, job.data) for job in self.queue.jobs()], [("bed 3", b"bed 3"), (3, b"3"), ("plain", b"plain")])
         self.assertRaises(TypeError, self.queue.put, {1: 2})
+
+    def test_foreign_values_are_decoded_only_without_a_change(self):
+        decoded = {'{ "celsius" : 21.50 }\n': {"celsius": 21.5}, "[1e-7, 4E12]": [1e-7, 4e12], "21.5\n": 21.5, '"\\u00e4"': "ä", "9" * 30: 10**30 - 1}
+        texts = ["4E12", "1e999", "007", "1.10", "-0", "0.12345678901234567890", "[1e999]", "[1e-999]", "[1e" + "9" * 30 + "]",
+                 "[0.12345678901234567890]", '[{"a": 1, "a": 2}]', "[NaN]"]
+        self.queue.put_batch(text.encode() for text in [*decoded, *texts])
+        self.assertEqual([job.value for job in self.queue.jobs()], [*decoded.values(), *texts])
+
+    def test_jobs_that_a_block_has_not_reached_come_again(self):
+        seen = []
+
+        def take_one(batch):
+            seen.append(next(iter(batch)).value)
+
+        async def main():
+            async with await self.aer.queue(self.name, ttl=FOREVER).batches(10).get(PATIENCE) as batch:
+                take_one(batch)
+
+        with self.queue.batches(10) as worker, self.assertLogs("edgeraft", "WARNING"):
+            self.queue.put_batch([1, 2])
+            with worker.get(PATIENCE) as batch:
+                take_one(batch)
+            self.queue.put_batch([3, 4])
+            self.assertEqual(self.states(), ["waiting"] * 4)
+            for _ in range(2):
+                with worker.get(PATIENCE) as batch:
+                    take_one(batch)
+        with self.assertLogs("edgeraft", "WARNING"):
+            asyncio.run(main())
+        self.assertEqual((seen, self.states()), ([1, 1, 2, 3], ["waiting"] * 2))
 
     def test_failure_retry_and_drop(self):
         id = self.queue.put("x", attempts=1)
