@@ -3,6 +3,7 @@ package programs
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
@@ -120,12 +122,49 @@ func TestBadJobInABatch(t *testing.T) {
 	awaitOutput(t, worker, `"value_base64":"/w=="}`)
 	awaitQueue(a, api.Queue{Failed: 1})
 	answersWith(a, "queue list water failed", "bad", "exit code 7")
-	worker.Terminate(time.Minute)
+}
 
+func TestUnreadJobsOfABatchComeAgain(t *testing.T) {
+	t.Parallel()
+	a := harness.LoneAgent(t)
+	// From a pipe, head fills its buffer and cannot put the rest back.
+	for _, script := range []string{`head -n 1`, `head -n 1 /dev/stdin`, `read -r first; echo "$first"`} {
+		sendsLines(a, numbers(1, 3), "queue", "put", testQueue)
+		worker := work(a, script, "--batch", "10")
+		awaitQueue(a, api.Queue{})
+		worker.Terminate(time.Minute)
+		if err := errors.Join(harness.Lacking(worker.Log(), `"value":"2"}`), harness.Lacking(worker.Log(), `"value":"3"}`)); err != nil {
+			t.Errorf("%s: %v", script, err)
+		}
+	}
+
+	putFragile(a, "unread")
+	work(a, "true", "--batch", "10")
+	awaitQueue(a, api.Queue{Failed: 1})
+}
+
+func TestGoFinishesNoBatchByOneOfItsJobs(t *testing.T) {
+	t.Parallel()
+	a := harness.LoneAgent(t)
 	sendsLines(a, numbers(1, 3), "queue", "put", testQueue)
-	worker = work(a, `read -r first; echo "$first"`, "--batch", "10")
-	awaitOutput(t, worker, "has read only")
-	awaitOutput(t, worker, `"value":"3"}`)
+	session, err := a.Client.AcquireLock(t.Context(), "worker", client.AcquireOptions{TTL: 5 * time.Minute})
+	if err != nil {
+		t.Fatal(err)
+	}
+	jobs, err := a.Client.TakeJobs(t.Context(), testQueue, session.Name, session.Token, 10, time.Minute)
+	if err != nil || len(jobs) != 3 {
+		t.Fatalf("%d jobs: %v", len(jobs), err)
+	}
+	for _, job := range jobs {
+		if err := a.Client.FinishJob(t.Context(), job); client.Code(err) != api.CodeBadRequest {
+			t.Fatalf("job %d: %v", job.ID, err)
+		}
+	}
+	awaitQueue(a, api.Queue{Running: 3})
+	if err := a.Client.FinishBatch(t.Context(), jobs[0]); err != nil {
+		t.Fatal(err)
+	}
+	awaitQueue(a, api.Queue{})
 }
 
 func TestReleasedWatchResumesAmongBatches(t *testing.T) {

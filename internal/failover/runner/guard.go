@@ -37,8 +37,15 @@ const (
 // File descriptors of a guard.
 const (
 	lifelineFD = 3 // a pipe that the wrapper closes by its death, or to have the program killed
-	resultFD   = 4 // the guard sends the exit code of the program in 1 byte, and then why it did not start; after 0, why its job has failed
+	resultFD   = 4 // the guard sends its result
 	deadlineFD = 5 // a timer that the wrapper sets, so that a renewal does not wake the guard
+)
+
+// The places in a guard's result.
+const (
+	resultCode    = iota // the exit code of the program
+	resultSIGTERM        // 1 if the guard has got SIGTERM
+	resultText           // why the program did not start; after the code 0, why its job has failed
 )
 
 // maxResult is the size of the guard's result. It is below PIPE_BUF, so one read gets all.
@@ -71,13 +78,16 @@ func Guard(args []string) {
 	// Signals for the program go to the whole group. The guard must not ignore them, because the
 	// program would inherit that.
 	signal.Notify(make(chan os.Signal, 1), forwarded...)
+	sigterm := make(chan os.Signal, 1)
+	signal.Notify(sigterm, syscall.SIGTERM)
 	proctree.AdoptOrphans()
 	code, alone, err := guard(args)
+	signal.Stop(sigterm) // This waits for a signal that is on its way to the channel.
 	reported := err != nil && code < exitSignal
 	if err != nil && (!reported || !guardsJob()) { // a Worker prints what the guard reports
 		fmt.Fprintf(os.Stderr, "edgeraft lock: %v\n", err)
 	}
-	result := []byte{byte(code)}
+	result := []byte{resultCode: byte(code), resultSIGTERM: byte(len(sigterm))}
 	if reported {
 		result = append(result, err.Error()...)
 	}

@@ -151,12 +151,15 @@ func (p *program) wait(result *os.File) {
 		takeTerminal()
 	}
 	var failure error
-	if n > 1 && code[0] == 0 {
-		failure = errors.New(string(code[1:n]))
-	} else if n > 1 {
-		failure = StartError(code[1:n])
+	if n > resultText && code[resultCode] == 0 {
+		failure = errors.New(string(code[resultText:n]))
+	} else if n > resultText {
+		failure = StartError(code[resultText:n])
 	}
-	p.ended <- Exit{Code: int(code[0]), Err: failure, Final: p.terminal && code[0] == exitSignal+byte(syscall.SIGINT)}
+	p.ended <- Exit{
+		Code: int(code[resultCode]), Err: failure, GotSIGTERM: code[resultSIGTERM] != 0,
+		Final: p.terminal && code[resultCode] == exitSignal+byte(syscall.SIGINT),
+	}
 }
 
 // killAll kills all descendants, and waits for their end without a limit, because the lock must not

@@ -5,12 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/client/held"
@@ -45,7 +42,7 @@ func (w Worker) Run(ctx context.Context) error {
 		if w.Finish > 0 {
 			defer context.AfterFunc(ctx, func() { w.Log("stopping after %s, which has up to %v to finish", t.name, w.Finish) })()
 		}
-		err := w.attempt(work, t)
+		err := w.attempt(ctx, work, t)
 		if _, ok := errors.AsType[StartError](err); ok {
 			unstarted = err
 			return held.ErrCannotStart
@@ -58,40 +55,33 @@ func (w Worker) Run(ctx context.Context) error {
 	return cmp.Or(unstarted, err)
 }
 
-func (w Worker) attempt(ctx context.Context, t task) error {
-	input, err := memoryFile(t.input)
-	if err != nil {
-		return StartError(err.Error())
+// attempt stops the command when work ends, which may be later than the end of the worker's ctx.
+func (w Worker) attempt(ctx, work context.Context, t task) error {
+	open := valueInput
+	if w.Batch > 0 {
+		open = batchInput
 	}
-	defer input.Close()
+	in, err := open(t.input)
+	if err != nil {
+		return StartError("create the input of the command: " + err.Error())
+	}
+	err = w.runCommand(ctx, work, t, in.file)
+	return cmp.Or(err, in.close())
+}
+
+func (w Worker) runCommand(ctx, work context.Context, t task, input *os.File) error {
 	guarded := Options{Agent: w.Agent, Name: t.fence.Lock, Command: w.Command}
 	p, err := guarded.startWithInput(t.fence.Token, t.deadline(), input, append(t.env, "EDGERAFT_QUEUE="+w.Queue)...)
 	if err != nil {
 		return StartError(err.Error())
 	}
 	defer reapGroup(p.guard.Process.Pid)
-	exit := awaitExit(ctx, p, t.deadline)
-	if err := w.result(exit, context.Cause(ctx)); err != nil || t.jobs == 1 {
-		return err
-	}
-	return checkReadWhole(input, len(t.input))
-}
-
-// checkReadWhole fails if a command has stopped within its input, as one for a single job does. A command that opens
-// /dev/stdin anew leaves the offset at 0, which therefore tells nothing.
-func checkReadWhole(input *os.File, size int) error {
-	offset, err := input.Seek(0, io.SeekCurrent)
-	if err != nil {
-		return fmt.Errorf("find out how far the command has read: %w", err)
-	}
-	if offset > 0 && offset < int64(size) {
-		return fmt.Errorf("the command has read only %d of %d bytes, so the jobs come again one by one", offset, size)
-	}
-	return nil
+	exit := awaitExit(work, p, t.deadline)
+	return w.result(exit, context.Cause(work), ctx.Err() != nil)
 }
 
 // result does not trust the exit code of a command that was stopped. Many programs answer SIGTERM with 0.
-func (w Worker) result(exit Exit, stopped error) error {
+func (w Worker) result(exit Exit, stopped error, isWorkerEnding bool) error {
 	switch {
 	case exit.Err != nil:
 		return exit.Err
@@ -105,6 +95,8 @@ func (w Worker) result(exit Exit, stopped error) error {
 		return errors.New("stopped; the job is not done")
 	case exit.Code != 0:
 		return fmt.Errorf("exit code %d", exit.Code)
+	case exit.GotSIGTERM && isWorkerEnding: // At other times the signal may be the command's own "kill 0".
+		return errors.New("the command got SIGTERM together with its worker, so the job is not done; in a systemd unit, set KillMode=mixed")
 	}
 	return nil
 }
@@ -130,18 +122,4 @@ func awaitExit(ctx context.Context, p *program, deadline func() raft.Time) Exit 
 			p.Allow(0)
 		}
 	}
-}
-
-// memoryFile returns a file with this content that is on no card. Unlike a pipe, it needs no reader.
-func memoryFile(content []byte) (*os.File, error) {
-	fd, err := unix.MemfdCreate("job", unix.MFD_CLOEXEC)
-	if err != nil {
-		return nil, fmt.Errorf("create the input of the command: %w", err)
-	}
-	f := os.NewFile(uintptr(fd), "job")
-	if _, err := f.WriteAt(content, 0); err != nil {
-		_ = f.Close()
-		return nil, fmt.Errorf("write the input of the command: %w", err)
-	}
-	return f, nil
 }

@@ -16,7 +16,6 @@ import (
 // task is one run of a worker's command, for a job or a batch.
 type task struct {
 	name     string // for people
-	jobs     int
 	attempt  int
 	input    []byte
 	env      []string
@@ -46,7 +45,7 @@ func (w Worker) forEachTask(ctx context.Context, opts held.Options, do func(cont
 
 func jobTask(job held.Job) task {
 	t := task{
-		name: fmt.Sprintf("job %d", job.ID), jobs: 1, attempt: job.Attempts, input: job.Value, fence: job.Fence, deadline: job.Deadline,
+		name: fmt.Sprintf("job %d", job.ID), attempt: job.Attempts, input: job.Value, fence: job.Fence, deadline: job.Deadline,
 		env: []string{"EDGERAFT_JOB=" + strconv.FormatUint(job.ID, 10), "EDGERAFT_ATTEMPT=" + strconv.Itoa(job.Attempts)},
 	}
 	if job.Index != 0 {
@@ -69,5 +68,5 @@ func batchTask(batch held.Batch) (task, error) {
 	if n := len(batch.Jobs); n > 1 {
 		name = fmt.Sprintf("the batch of jobs %d to %d", first.ID, batch.Jobs[n-1].ID)
 	}
-	return task{name: name, jobs: len(batch.Jobs), attempt: first.Attempts, input: input.Bytes(), fence: batch.Fence, deadline: batch.Deadline}, nil
+	return task{name: name, attempt: first.Attempts, input: input.Bytes(), fence: batch.Fence, deadline: batch.Deadline}, nil
 }

@@ -78,6 +78,8 @@ type Progress struct {
 type Exit struct {
 	Code int
 	Err  error // the cause, if more is known than the code
+	// GotSIGTERM is true if the guard of a program has got that signal, and so the program has probably got it too.
+	GotSIGTERM bool
 	// Final is true if a person has ended the run, so that it must not start again.
 	Final bool
 	// Restarts counts the restarts of a part that have not helped, in the time Looped before the end. They
