@@ -19,8 +19,8 @@ var queueWorkCommand = command{
 		"Start any number of workers, on any devices. Each has one job at a time. If its job is dropped, the command\n" +
 		"gets SIGTERM. For a subscription, EDGERAFT_INDEX and the field index have the index of the proposed command.\n" +
 		"With --batch the command gets one JSON line for each job, with id and value (or value_base64), and only the\n" +
-		"variable EDGERAFT_QUEUE. If it fails, that counts against no job, and each of those jobs then comes alone.\n" +
-		"A subscription first tries a large batch again in smaller parts.",
+		"variable EDGERAFT_QUEUE. If it fails, or leaves a line unread, that counts against no job, and each of those\n" +
+		"jobs then comes alone. A subscription first tries a large batch again in smaller parts.",
 	example: "edgeraft queue work water -- python3 water.py\nedgeraft queue work --max-time 5m print -- lp\nedgeraft queue work --batch 200 readings -- ./insert",
 	define: func(fs *flag.FlagSet) action {
 		ttl := durationFlag(fs, "ttl", 0, ttlHelp)
@@ -45,6 +45,7 @@ var queueWorkCommand = command{
 				Agent: agent, Queue: inv.args[0], Command: inv.args[1:], Batch: *batch,
 				TTL: *ttl, MaxTime: *maxTime, Finish: *finish, Log: inv.note,
 			}
+			outliveRepeatedSIGINT()
 			return worker.Run(ctx)
 		}
 	},

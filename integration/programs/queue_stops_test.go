@@ -2,6 +2,10 @@ package programs
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -96,6 +100,43 @@ func TestQueueTellsWorkerOfDroppedJob(t *testing.T) {
 		putFragile(a, "next")
 	}
 	awaitQueue(a, api.Queue{Running: len(workers)})
+}
+
+// timeout(1) sends its signal to the command, and then to the whole process group.
+func TestQueueWorkerEndsInOrderAfterTwoSignals(t *testing.T) {
+	t.Parallel()
+	a := harness.LoneAgent(t)
+	putFragile(a, "bed 1")
+	for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
+		// The command sends the second signal itself, so that it surely comes during the orderly end.
+		pid := a.Path("pid")
+		worker := work(a, fmt.Sprintf(`trap 'kill -%d $(cat %s); echo cleaned up; exit' TERM; echo working; sleep 600 & wait`, signal, pid))
+		harness.WriteProgram(t, pid, strconv.Itoa(worker.PID()))
+		awaitOutput(t, worker, "working")
+		if err := errors.Join(syscall.Kill(worker.PID(), signal), worker.Wait(time.Minute)); err != nil {
+			t.Fatalf("%v: %v", signal, err)
+		}
+		awaitOutput(t, worker, "cleaned up")
+		awaitQueue(a, api.Queue{Waiting: 1})
+	}
+}
+
+// Without KillMode=mixed, systemd sends SIGTERM to all processes of a unit.
+func TestQueueDistrustsCommandThatIsStoppedWithItsWorker(t *testing.T) {
+	t.Parallel()
+	a := harness.LoneAgent(t)
+	putFragile(a, "bed 1")
+	group := a.Path("group")
+	worker := work(a, "echo $PPID >"+group+"; "+keepJob, "--finish", "10m")
+	awaitOutput(t, worker, "working")
+	if err := syscall.Kill(worker.PID(), syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	awaitOutput(t, worker, "to finish")
+	if err := errors.Join(exec.Command("sh", "-c", "kill -TERM -$(cat "+group+")").Run(), worker.Wait(time.Minute)); err != nil {
+		t.Fatal(err)
+	}
+	answersWith(a, "queue list water", "bed 1")
 }
 
 func TestQueueWorkerFinishesItsJob(t *testing.T) {
