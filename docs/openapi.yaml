@@ -530,7 +530,7 @@ paths:
         - $ref: "#/components/parameters/receipt"
         - name: last
           in: query
-          description: The field `last` of a batch's first job. Without it, a report after the end of the lock counts only for that job.
+          description: The field `last` of a batch's first job. A report that names only a part of a running batch gets `bad_request`.
           schema: {type: integer, format: int64}
         - $ref: "#/components/parameters/timeout"
       responses:
