@@ -60,8 +60,10 @@
 //
 // One Put may store many jobs, and one Take may hand out many (batch.go). The jobs of a take share a receipt, and a
 // report on the first job counts for all. Done also names the last job, so that it finds the batch after the end of the
-// lock. A batch that is not done counts against no job and no worker, and its jobs wait again without a pause. Only a
-// job that was never handed out joins a batch, so the next attempt at each of those jobs is a single one, to which the
+// lock. The agent proposes no Done that names only a part of a running batch.
+//
+// A batch that is not done counts against no job and no worker, and its jobs wait again without a pause. Only a job
+// that was never handed out joins a batch, so the next attempt at each of those jobs is a single one, to which the
 // rules on blame apply. If a job of a running batch is dropped, the worker stops, and gets the other jobs again as a
 // batch.
 //
