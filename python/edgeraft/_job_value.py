@@ -53,7 +53,9 @@ def _refuse(constant: str) -> None:
 
 def _exact_float(text: str) -> float:
     number = float(text)
-    if Decimal(repr(number)) != Decimal(text):
+    written = Decimal(text)
+    # C programs print a float with more digits than it needs, such as 0.10000000000000001.
+    if written not in (Decimal(repr(number)), Decimal(f"{number:.{len(written.as_tuple().digits)}g}")):
         raise ValueError(f"no float has the digits of {text}")
     return number
 

@@ -123,6 +123,7 @@ class TestQueues(OwnAgentTest):
 
     def test_foreign_values_are_decoded_only_without_a_change(self):
         decoded = {'{ "celsius" : 21.50 }\n': {"celsius": 21.5}, "[1e-7, 4E12]": [1e-7, 4e12], "21.5\n": 21.5, '"\\u00e4"': "ä", "9" * 30: 10**30 - 1}
+        decoded["[0.10000000000000001]"] = [0.1]
         texts = ["4E12", "1e999", "007", "1.10", "-0", "0.12345678901234567890", "[1e999]", "[1e-999]", "[1e" + "9" * 30 + "]",
                  "[0.12345678901234567890]", '[{"a": 1, "a": 2}]', "[NaN]"]
         self.queue.put_batch(text.encode() for text in [*decoded, *texts])
