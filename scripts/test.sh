@@ -105,7 +105,7 @@ step_integration() {
 }
 
 # scripts/campaign.sh runs every fuzz test for longer.
-step_fuzz() { go_test ./app/internal/outbox -run '^$' -fuzz '^FuzzSegment$' -fuzztime 20s; }
+step_fuzz() { go_test ./app/internal/outbox -run '^$' -fuzz '^FuzzSegment$' -fuzztime 20s -fuzzminimizetime 10x; }
 
 step_failover() { go_test_only "$short_failover" ./integration/systemd; }
 
