@@ -48,7 +48,7 @@ type txnBody struct {
 
 type operationBody struct {
 	api.Operation
-	TTL durationText `json:"ttl"`
+	TTL *durationText `json:"ttl"`
 }
 
 func transactionOf(body txnBody) (kv.Transaction, error) {
@@ -77,13 +77,13 @@ func operationsOf(list string, body []operationBody) ([]kv.Operation, error) {
 				return nil, badRequest("%s[%d]: %v", list, i, err)
 			}
 			op.Kind, op.Value = kv.OpPut, value
-			if o.TTL != "" {
-				if op.TTL, err = ttlOf(string(o.TTL)); err != nil {
+			if o.TTL != nil {
+				if op.TTL, err = ttlOf(string(*o.TTL)); err != nil {
 					return nil, badRequest("%s[%d]: %v", list, i, err)
 				}
 			}
 		case "delete":
-			if o.Bytes != (api.Bytes{}) || o.TTL != "" {
+			if o.Bytes != (api.Bytes{}) || o.TTL != nil {
 				return nil, badRequest("%s[%d]: a delete takes no value and no ttl", list, i)
 			}
 			op.Kind = kv.OpDelete

@@ -1,14 +1,17 @@
 package app
 
 import (
+	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"reflect"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/edgeraft/edgeraft/app/kv"
 )
@@ -35,6 +38,19 @@ func (req *request) decode(ctx context.Context, v any) error {
 	return req.json(v)
 }
 
+// json decodes the body. It refuses what would otherwise be lost in silence: an unknown field, a field that appears
+// twice, and half of a surrogate pair. The case of names does not count, because a Go struct without tags has capitals.
+func (req *request) json(v any) error {
+	if !utf8.Valid(req.body) {
+		return badRequest("the body is not UTF-8; give bytes as value_base64")
+	}
+	text := bytes.TrimPrefix(req.body, []byte("\ufeff"))
+	if err := json.Unmarshal(text, v, json.RejectUnknownMembers(true), json.MatchCaseInsensitiveNames(true)); err != nil {
+		return badRequest("the body is not the expected JSON: %s", jsonProblem(err))
+	}
+	return nil
+}
+
 // countCommas counts the commas of a JSON text that are outside of strings.
 func countCommas(text []byte) (n int) {
 	inString := false
@@ -53,12 +69,15 @@ func countCommas(text []byte) (n int) {
 
 // jsonProblem describes an error of the decoder in the terms of JSON, not of Go.
 func jsonProblem(err error) string {
-	mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err)
-	if !ok {
-		return strings.TrimPrefix(err.Error(), "json: ")
+	mismatch, ok := errors.AsType[*json.SemanticError](err)
+	if !ok || mismatch.GoType == nil {
+		return strings.TrimPrefix(err.Error(), "jsontext: ")
+	}
+	if errors.Is(err, json.ErrUnknownName) {
+		return fmt.Sprintf("unknown field %q", mismatch.JSONPointer.LastToken())
 	}
 	want := "a whole number in its range"
-	switch mismatch.Type.Kind() {
+	switch mismatch.GoType.Kind() {
 	case reflect.String:
 		want = "a string"
 	case reflect.Bool:
@@ -67,27 +86,39 @@ func jsonProblem(err error) string {
 		want = "an object"
 	case reflect.Slice:
 		want = "an array"
-		if mismatch.Type.Elem().Kind() == reflect.Uint8 {
-			want = "a string in base64"
+	}
+	found := cmp.Or(jsonKinds[mismatch.JSONKind], mismatch.JSONKind.String())
+	return fmt.Sprintf("%s must be %s (found: %s)", cmp.Or(jsonPath(mismatch.JSONPointer), "it"), want, found)
+}
+
+// jsonKinds names the kinds of values that package jsontext shows as their first token.
+var jsonKinds = map[jsontext.Kind]string{
+	jsontext.KindTrue: "bool", jsontext.KindFalse: "bool", jsontext.KindBeginObject: "object", jsontext.KindBeginArray: "array",
+}
+
+// jsonPath writes a pointer such as /then/0/key as then[0].key.
+func jsonPath(pointer jsontext.Pointer) string {
+	var path strings.Builder
+	for token := range pointer.Tokens() {
+		if _, err := strconv.Atoi(token); err == nil {
+			path.WriteString("[" + token + "]")
+		} else {
+			path.WriteString("." + token)
 		}
 	}
-	// Only the last element of the path is shown, because the path also names embedded Go structs.
-	field := mismatch.Field[strings.LastIndex(mismatch.Field, ".")+1:]
-	return fmt.Sprintf("%s must be %s (found: %s)", cmp.Or(field, "it"), want, mismatch.Value)
+	return strings.TrimPrefix(path.String(), ".")
 }
 
 // durationText is a TTL in JSON: a string, or a number of seconds.
 type durationText string
 
-// UnmarshalJSON implements json.Unmarshaler. Its errors name the field, because package json adds none to them.
-func (d *durationText) UnmarshalJSON(data []byte) error {
-	if seconds, err := strconv.ParseFloat(string(data), 64); err == nil {
-		*d = durationText(strconv.FormatFloat(seconds, 'f', -1, 64))
-		return nil
+// UnmarshalJSONFrom implements json.UnmarshalerFrom.
+func (d *durationText) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
+	if dec.PeekKind() != jsontext.KindNumber {
+		return json.UnmarshalDecode(dec, (*string)(d))
 	}
-	err := json.Unmarshal(data, (*string)(d))
-	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		mismatch.Field = "ttl"
-	}
+	var seconds float64
+	err := json.UnmarshalDecode(dec, &seconds)
+	*d = durationText(strconv.FormatFloat(seconds, 'f', -1, 64))
 	return err
 }

@@ -3,7 +3,6 @@ package app
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -250,20 +249,4 @@ func ttlOf(text string) (kv.TTL, error) {
 		return 0, badRequest("ttl=%s: %v", text, err)
 	}
 	return kv.TTLOf(d)
-}
-
-// json decodes the body. Unknown fields are errors.
-func (req *request) json(v any) error {
-	if !utf8.Valid(req.body) {
-		return badRequest("the body is not UTF-8; give bytes as value_base64")
-	}
-	dec := json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(req.body, []byte("\ufeff"))))
-	dec.DisallowUnknownFields()
-	if err := dec.Decode(v); err != nil {
-		return badRequest("the body is not the expected JSON: %s", jsonProblem(err))
-	}
-	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return badRequest("the body goes on after its JSON")
-	}
-	return nil
 }

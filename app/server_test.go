@@ -149,7 +149,7 @@ func TestRefusedCalls(t *testing.T) {
 		{"POST", "/v1/txn", "", 400, "bad_request", "JSON"},
 		{"POST", "/v1/txn", "{}", 400, "bad_request", "empty"},
 		{"POST", "/v1/txn", `{"if":[]}`, 400, "bad_request", "if"},
-		{"POST", "/v1/txn", `{"then":[]}{}`, 400, "bad_request", "goes on"},
+		{"POST", "/v1/txn", `{"then":[]}{}`, 400, "bad_request", "after top-level value"},
 		{"POST", "/v1/txn", `{"then":[{"op":"incr","key":"a"}]}`, 400, "bad_request", "then[0]"},
 		{"POST", "/v1/txn", `{"else":[{"op":"put","key":"a"}]}`, 400, "bad_request", "else[0]"},
 		{"POST", "/v1/txn", `{"then":[{"op":"put","key":"a","value":"","value_base64":""}]}`, 400, "bad_request", "both"},
