@@ -95,7 +95,7 @@ type stateFlags struct {
 func defineStateFlags(fs *flag.FlagSet) stateFlags {
 	return stateFlags{
 		id: fs.Uint64("id", 0, "the `ID` of a saved state, as data list shows it"),
-		at: fs.String("at", "", "the newest saved state up to this `TIME`, such as 22:20, \"2h ago\" or \"2026-03-01 14:00\""),
+		at: nonEmptyFlag(fs, "at", "the newest saved state up to this `TIME`, such as 22:20, \"2h ago\" or \"2026-03-01 14:00\""),
 	}
 }
 

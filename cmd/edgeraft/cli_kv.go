@@ -74,12 +74,9 @@ var putCommand = command{
 		ifIndex, key := ifIndexFlag(fs), keyFlags(fs)
 		fence := defineFenceFlags(fs)
 		fs.BoolVar(&fence.Ephemeral, "ephemeral", false, "the key expires when --lock ends")
-		ttl := fs.String("ttl", "", "the key expires after this `TIME`, such as 60 (seconds), 12h or 1d")
+		ttl := nonEmptyFlag(fs, "ttl", "the key expires after this `TIME`, such as 60 (seconds), 12h or 1d")
 		byLine := linesFlag(fs, "key with its value, in JSON")
 		return func(ctx context.Context, inv *invocation) error {
-			if ifGiven(fs, "ttl", ttl) != nil && *ttl == "" {
-				inv.note("warning: --ttl is empty, so the key never expires")
-			}
 			switch {
 			case *byLine && *ifIndex != nil:
 				return usageError{"--if-index is for a single KEY"}

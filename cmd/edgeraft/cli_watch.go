@@ -24,7 +24,7 @@ var watchCommand = command{
 	example: "edgeraft watch --current door/\nedgeraft watch --commands --from oldest --json",
 	define: func(fs *flag.FlagSet) action {
 		from := fromFlag(fs)
-		cluster := fs.String("cluster-id", "", "refuse --from unless the cluster still has this `UUID`, which a recover changes")
+		cluster := nonEmptyFlag(fs, "cluster-id", "refuse --from unless the cluster still has this `UUID`, which a recover changes")
 		prefix := prefixFlag(fs)
 		current := fs.Bool("current", false, "first the present keys, then every change")
 		commands := fs.Bool("commands", false, "only commands, which are kept longer than changes of keys")

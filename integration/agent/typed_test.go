@@ -28,7 +28,6 @@ func TestTypedForms(t *testing.T) {
 	a.Expect(2, "invalid virtual IP", "lock", "--ip", "10.77.0", "x", "--", "true")
 	a.Expect(2, "carriage return", "service", "add", "app", "--check", "/bin/ok\r")
 	a.Expect(0, "each device runs", "once", "--every", "0", "job", "--", "true")
-	a.Expect(0, "never expires", "put", "--ttl", "", "k", "v")
 	a.Expect(2, "minutes or months", "put", "--ttl", "1M", "k", "v")
 	a.Expect(2, "is a file", "sync", filepath.Join(a.Dir, "edgeraft.toml"))
 	a.Expect(2, "my data'`", "sync", filepath.Join(a.Dir, "my data"))
