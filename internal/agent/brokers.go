@@ -86,5 +86,6 @@ func (t brokerTasks) fill(f *health.Facts, leading bool) {
 		f.Status.Bridge = &facts.Status
 		f.Device.BridgeError = facts.Problem
 		f.Device.BridgeRefusal = facts.Refusal
+		f.Device.BridgeOverload = facts.Overload
 	}
 }

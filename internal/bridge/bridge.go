@@ -167,6 +167,8 @@ type Facts struct {
 	Status  api.Bridge
 	Problem string // what needs a person, or ""
 	Refusal string // why a request of the last minutes changed nothing, or ""
+	// Overload says why requests of the last minutes were dropped, or may have been. It is "" if all came within the rate.
+	Overload string
 }
 
 // Facts returns the state of the bridge on a device that leads, or that does not.

@@ -25,6 +25,8 @@ type tally struct {
 	unpublished uint64
 	refusal     string // the last one
 	refusedAt   time.Time
+	overload    string // the last sign that requests are lost because there are too many
+	overloadAt  time.Time
 }
 
 func (t *tally) change(f func()) {
@@ -45,6 +47,11 @@ func (t *tally) addRefused(code, text string) {
 		t.refused = map[string]uint64{}
 	}
 	t.refused[code]++
+	if code == api.CodeTooMany {
+		t.overload = text
+		t.overloadAt = time.Now()
+		return
+	}
 	t.refusal = text
 	t.refusedAt = time.Now()
 }
@@ -54,8 +61,8 @@ func (t *tally) addDelayed() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.delayed++
-	t.refusal = delayNotice
-	t.refusedAt = time.Now()
+	t.overload = delayNotice
+	t.overloadAt = time.Now()
 }
 
 func (t *tally) addUnanswered(text string) {
@@ -77,6 +84,9 @@ func (t *tally) facts() Facts {
 	}
 	if time.Since(t.refusedAt) < refusalShown {
 		f.Refusal = t.refusal
+	}
+	if time.Since(t.overloadAt) < refusalShown {
+		f.Overload = t.overload
 	}
 	return f
 }

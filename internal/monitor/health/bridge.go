@@ -7,6 +7,12 @@ func bridgeFailed(f *Facts) []found {
 		"bridge: "+f.Device.BridgeError+".", "sudo edgeraft doctor   (it tries the login; if that works, compare the broker's settings with docs/programs/bridge.md)")
 }
 
+// bridgeOverloaded needs a person even if requests were only delayed, because a broker tells nobody what it drops.
+func bridgeOverloaded(f *Facts) []found {
+	return f.when(f.Device.BridgeOverload != "", "The bridge on "+f.self()+" is overloaded, so requests may be lost.",
+		f.Device.BridgeOverload+". Make the clients send more slowly, and repeat what is missing.", "edgeraft status --verbose   (on that device; it counts them)")
+}
+
 func bridgeRefused(f *Facts) []found {
 	return f.when(f.Device.BridgeRefusal != "", "The bridge on "+f.self()+" has not served all requests of MQTT clients.",
 		f.Device.BridgeRefusal+".", "edgeraft status --verbose   (on that device; it counts them)")
