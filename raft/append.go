@@ -1,14 +1,14 @@
 package raft
 
-import (
-	"fmt"
-	"slices"
-)
+import "fmt"
 
 // receiveAppend handles AppendEntries of the current term (§3.5). It is correct
 // for late, repeated and reordered requests. An entry is dropped only if an
 // entry of a different term replaces it, and never at or below the commit index.
 func (c *Core) receiveAppend(m Message, b AppendRequest) error {
+	if at, found := c.firstContradiction(b); found && c.mayLead(m.From) {
+		return c.receiveContradiction(m, at, b.Commit)
+	}
 	if err := c.checkAppend(m, b); err != nil {
 		return err
 	}
@@ -59,11 +59,8 @@ func (c *Core) checkAppend(m Message, b AppendRequest) error {
 	unexpected := func(what string) error {
 		return fmt.Errorf("append request from %s: %s: %w", m.From, what, ErrUnexpected)
 	}
-	if c.role == Leader || c.leader != "" && c.leader != m.From {
+	if !c.mayLead(m.From) {
 		return unexpected("a second leader in one term")
-	}
-	if c.contradicts(Entry{Index: b.PrevIndex, Term: b.PrevTerm}) || slices.ContainsFunc(b.Entries, c.contradicts) {
-		return unexpected("it contradicts a committed entry")
 	}
 	if es := c.unknown(b.Entries); len(es) > 0 && c.fits(b) {
 		before := es[0].Index - 1
@@ -74,9 +71,9 @@ func (c *Core) checkAppend(m Message, b AppendRequest) error {
 	return nil
 }
 
-// contradicts reports whether the log has another committed entry in the place of e.
-func (c *Core) contradicts(e Entry) bool {
-	return e.Index >= c.log.base && e.Index <= c.commit && c.log.term(e.Index) != e.Term
+// mayLead reports whether no other device than id is known to lead in this term.
+func (c *Core) mayLead(id NodeID) bool {
+	return c.role != Leader && (c.leader == "" || c.leader == id)
 }
 
 // fits reports whether the log agrees with the leader's up to PrevIndex.
@@ -122,7 +119,7 @@ func (c *Core) takeEntries(b AppendRequest) bool {
 		c.truncateLog(es[0].Index)
 	}
 	c.appendLog(es...)
-	c.verified = max(c.verified, verified)
+	c.verify(verified)
 	return len(es) > 0
 }
 

@@ -155,6 +155,9 @@ type Core struct {
 	// verified is the last entry that is known to agree with the log of this term's
 	// leader.
 	verified Index
+	// diverged is an index at which the cluster has committed another entry than this device, or 0. It outlasts the
+	// term, and ends when a leader confirms the entry or replaces the log by a snapshot.
+	diverged Index
 	// leaderCommit is the last commit index from this term's leader.
 	leaderCommit Index
 	lag          lag

@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"errors"
 	"testing"
 )
 
@@ -61,7 +60,7 @@ func TestLeaderWithoutACommittedEntryIsRefused(t *testing.T) {
 	s := newSingle(t, voters(idA, idB, idC))
 	s.must(idB, 2, AppendRequest{PrevIndex: 1, PrevTerm: 1, Entries: []Entry{{Index: 2, Term: 2, Kind: EntryNoOp}}, Commit: 2})
 	err := s.gets(idC, 3, AppendRequest{PrevIndex: 2, PrevTerm: 3, Entries: []Entry{{Index: 3, Term: 3, Kind: EntryNoOp}}, Commit: 3})
-	if !errors.Is(err, ErrUnexpected) || s.log.last() != 2 {
+	if !s.Diverged() || s.log.last() != 2 {
 		t.Errorf("it has %d entries, and says: %v", s.log.last(), err)
 	}
 }

@@ -82,6 +82,9 @@ func (c *Core) become(to Role, term Term, leader NodeID) {
 	if c.role == Leader {
 		c.led.heard = c.clock.now
 	}
+	if to == Leader {
+		c.diverged = 0 // the log of a leader is that of its cluster
+	}
 	c.role, c.leader = to, leader
 	c.votes = nil
 	c.lead = leaderState{}

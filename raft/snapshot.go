@@ -242,6 +242,9 @@ func (c *Core) receiveSnapshot(m Message, b SnapshotRequest) error {
 	if err := c.checkSnapshot(m, b); err != nil {
 		return err
 	}
+	if c.contradicts(Entry{Index: b.Index, Term: b.Term}) {
+		return c.receiveContradiction(m, b.Index, b.Index)
+	}
 	if c.role != Follower || c.leader != m.From {
 		c.become(Follower, c.hard.Term, m.From)
 	}
@@ -249,7 +252,7 @@ func (c *Core) receiveSnapshot(m Message, b SnapshotRequest) error {
 	if b.Index <= c.commit || c.log.matches(b.Index, b.Term) {
 		// This log already has the entries. A leader's snapshot has only committed
 		// entries.
-		c.verified = max(c.verified, b.Index)
+		c.verify(b.Index)
 		c.commitTo(b.Index)
 		c.send(m.From, c.appendAnswer())
 		return nil
@@ -295,7 +298,7 @@ func (c *Core) checkSnapshot(m Message, b SnapshotRequest) error {
 		return fmt.Errorf("snapshot from %s: %s: %w", m.From, what, ErrUnexpected)
 	}
 	switch {
-	case c.role == Leader || c.leader != "" && c.leader != m.From:
+	case !c.mayLead(m.From):
 		return unexpected("a second leader in one term")
 	case b.Index == 0 || b.Index > maxIndex || b.Term == 0 || b.Term > m.Term || b.Time > maxTime || !b.Config.sorted() || b.ConfigIndex == 0 || b.ConfigIndex > b.Index:
 		return unexpected("it is none")
@@ -318,6 +321,7 @@ func (c *Core) install(s *Snapshot) {
 	c.confs = confHistory{{s.ConfigIndex, s.Config}}
 	c.seek(s.Config)
 	c.commit, c.applied, c.verified = s.Index, s.Index, s.Index
+	c.diverged = 0
 	c.snap, c.restore = s, s
 	c.proposals.skipped(s.Term)
 	c.store.snapshot, c.store.resetSeq, c.store.dirty = s, c.store.seq+1, true

@@ -37,6 +37,8 @@ type Status struct {
 	// Fenced says that this device takes no part, because its cluster was recovered
 	// without it (Core.HearOf).
 	Fenced bool
+	// Diverged says that this device has applied an entry that its cluster has lost.
+	Diverged bool
 	// Behind says that this device has not caught up with a leader since its start, or
 	// lags by several election timeouts. Its reads wait as long. BehindTicks is the
 	// time for which it has tried to catch up.
@@ -62,7 +64,7 @@ func (c *Core) Status() Status {
 		Commit: c.commit, Applied: c.applied, Last: c.log.last(), LastTerm: c.log.lastTerm(), Stable: c.log.stable,
 		LogBytes: c.log.bytes, Short: c.store.short, Snapshot: c.snapshotIndex(), First: c.log.base + 1, Config: c.conf(), ConfigIndex: c.confs.index(), Removed: c.Removed(), Fenced: c.fence.up,
 		Founding: c.foundingStatus(), RefusedSnapshot: c.refused.Index,
-		Behind: !c.lag.current, BehindTicks: c.lag.behind, CatchUpBytes: c.catchUpBytes(),
+		Behind: !c.lag.current, BehindTicks: c.lag.behind, CatchUpBytes: c.catchUpBytes(), Diverged: c.Diverged(),
 	}
 	if c.role == Leader {
 		s.CanChange = c.confs.index() <= c.commit && c.ownTermCommitted() && !c.Transferring()

@@ -22,7 +22,11 @@ func (a *agent) AwaitStart(ctx context.Context) error {
 	return nil
 }
 
+// errDiverged counts as a missing leader, so that programs treat it like any other outage of this device.
+var errDiverged = fmt.Errorf("this device has changes that the cluster has lost, and needs `sudo edgeraft join --as-new`: %w", raft.ErrNoLeader)
+
 // AwaitReplay waits until the state has all that this device knows to be committed. It needs no other device.
+// It fails if the cluster has lost a part of that state.
 func (a *agent) AwaitReplay(ctx context.Context) error {
 	if a.current() == nil && !a.invited() {
 		return nil
@@ -30,7 +34,11 @@ func (a *agent) AwaitReplay(ctx context.Context) error {
 	if err := a.awaitStep(ctx, a.device.running); err != nil {
 		return err
 	}
-	return a.awaitStep(ctx, a.current().server.Replayed())
+	server := a.current().server
+	if server.Diverged() {
+		return errDiverged
+	}
+	return a.awaitStep(ctx, server.Replayed())
 }
 
 func (a *agent) awaitStep(ctx context.Context, done <-chan struct{}) error {

@@ -108,6 +108,9 @@ func (s *Server) finishReads(done []raft.ReadDone) {
 
 // releaseReaders answers the readers whose index is applied.
 func (s *Server) releaseReaders() {
+	if s.core.Diverged() {
+		return // the applied entries are not those that the leader means
+	}
 	s.readers = slices.DeleteFunc(s.readers, func(r *reader) bool {
 		if r.index == 0 || r.index > s.applied {
 			return false

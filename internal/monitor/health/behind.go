@@ -11,7 +11,7 @@ const (
 
 // behindFor returns for how long this device has been too far behind its leader to answer reads.
 func (f *Facts) behindFor() time.Duration {
-	if f.Status.Cluster.Leader == "" {
+	if f.Status.Cluster.Leader == "" || f.Device.Diverged {
 		return 0
 	}
 	return f.Device.BehindFor
