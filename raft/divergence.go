@@ -37,11 +37,8 @@ func (c *Core) receiveContradiction(m Message, at, leaderCommit Index) error {
 		c.become(Follower, c.hard.Term, m.From)
 	}
 	c.heardLeader()
-	// The answer acknowledges nothing new. It carries this device's notice, so that the others name the cause, and do not
-	// take the device for dead. A snapshot gets none, because the leader would repeat its piece at once.
-	if _, isAppend := m.Body.(AppendRequest); isAppend {
-		c.send(m.From, c.appendAnswer())
-	}
+	// The answer carries this device's notice, so that the other devices name the cause too.
+	c.send(m.From, AppendResponse{Diverged: true})
 	return nil
 }
 

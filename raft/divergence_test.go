@@ -37,3 +37,13 @@ func TestOnlyACommittedContradictionIsADivergence(t *testing.T) {
 		}
 	}
 }
+
+func TestADivergedMemberCountsAsSilent(t *testing.T) {
+	s := newSingle(t, voters(idA, idB, idC))
+	s.leadAndCommit()
+	s.Tick()
+	s.must(idB, s.hard.Term, AppendResponse{Diverged: true})
+	if peers := s.Status().Peers; peers[idB].Silent == 0 {
+		t.Errorf("the leader counts on it: %+v", peers)
+	}
+}

@@ -108,6 +108,9 @@ type AppendResponse struct {
 	Received Index `cbor:"7,keyasint,omitempty"`
 	// Short says that the sender's disk has no room for more commands.
 	Short bool `cbor:"8,keyasint,omitempty"`
+	// Diverged says that the sender has another committed entry than the leader, and
+	// can take no more entries. Such an answer only carries the sender's notice.
+	Diverged bool `cbor:"9,keyasint,omitempty"`
 }
 
 // CommitNotice tells a follower that the entries up to Commit are committed. The

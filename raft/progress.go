@@ -123,6 +123,9 @@ func (c *Core) receiveAppendResponse(m Message, b AppendResponse) error {
 	if p == nil {
 		return nil // removed since
 	}
+	if b.Diverged {
+		return nil // the member stays silent, because no quorum may count on it
+	}
 	if max(b.Match, b.Received) > c.log.last() || b.Read > c.lead.round {
 		return fmt.Errorf("append response from %s beyond the end of the log: %w", m.From, ErrUnexpected)
 	}

@@ -40,9 +40,11 @@ func TestAMemberWithAChangeThatTheClusterHasLost(t *testing.T) {
 	if found := a.AwaitFinding("diverged"); !strings.Contains(found.Next, "join --as-new") {
 		t.Errorf("the advice is %q", found.Next)
 	}
-	for _, found := range a.MustStatus().Findings {
-		if found.NeedsPerson() && found.Code != "diverged" {
-			t.Errorf("a second diagnosis: %+v", found)
+	for _, member := range c.Agents {
+		for _, found := range member.MustStatus().Findings {
+			if found.Device == a.Name() && found.Code != "diverged" {
+				t.Errorf("a second diagnosis on %s: %+v", member, found)
+			}
 		}
 	}
 	a.Expect(1, "the cluster has lost", "get", "--stale", "door")

@@ -180,7 +180,7 @@ func (f *Facts) isFull(m api.Member) bool {
 func (f *Facts) absent(state string, say func(m api.Member, name, since string) found) []found {
 	var all []found
 	for _, m := range f.Status.Members {
-		if m.State != state || f.Status.Cluster.Leader == "" {
+		if m.State != state || f.Status.Cluster.Leader == "" || f.hasDiverged(m) {
 			continue
 		}
 		since := ""
