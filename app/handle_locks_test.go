@@ -87,20 +87,3 @@ func TestAJobRunsOnTimeAfterAnOutage(t *testing.T) {
 		}
 	})
 }
-
-func TestAnOutageIsTakenOffTheKeyOfAJob(t *testing.T) {
-	inSimulatedTime(t, func(_ net.Conn, s *Server, _ *History) {
-		if _, err := s.startOnce(t.Context(), &request{socket: s.main, name: "backup", query: map[string]string{"every": "1h"}, w: httptest.NewRecorder()}); err != nil {
-			t.Fatal(err)
-		}
-		node := s.Node.(*instantNode)
-		node.fail(raft.ErrNoLeader)
-		<-time.After(20 * time.Minute)
-		node.fail(nil)
-		<-time.After(time.Minute / 2)
-		it, _ := s.Store.Lookup(onceKey("backup"))
-		if left := time.Duration(expiresIn(it, s.Node.ClusterTime())) * time.Millisecond; left.Round(time.Minute) != 34*time.Minute {
-			t.Errorf("20 minutes into a pause of 54, the key has %v left", left)
-		}
-	})
-}

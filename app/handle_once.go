@@ -27,8 +27,8 @@ func oncePause(every raft.Time) raft.Time { return max(every-every/10, 1) }
 type onceStart struct {
 	// call has the device and the Idempotency-Key of the call that started the job.
 	call string
-	// index is the index of the job's onceKey, or 0 if that key does not exist.
-	index uint64
+	// key has the Index 0 if the job's onceKey does not exist.
+	key onceStartKey
 	// blocksNext means that the job must not start again yet.
 	blocksNext bool
 }
@@ -45,21 +45,52 @@ func (s *Server) lastStart(job string, every raft.Time) onceStart {
 	ttl, _ := strconv.ParseUint(ttlText, 10, 63)
 	pause := min(oncePause(every), raft.Time(ttl))
 	earlier := raft.Time(ttl) - pause
-	// Neither clock ends the pause too early, so one of them is enough. Cluster time alone would be late after an
-	// outage.
+	// One clock is enough to end the pause. Cluster time alone would be late after an outage.
 	overByCluster := s.Node.ClusterTime()+earlier > it.Deadline
-	end, timed := s.jobs.end(onceStartKey{onceKey(job), uint64(it.Index)})
-	overByOwnClock := timed && time.Until(end) < time.Duration(earlier)*time.Millisecond
-	return onceStart{call: call, index: uint64(it.Index), blocksNext: !overByCluster && !overByOwnClock}
+	left, timed := s.jobs.left(startKeyOf(it))
+	overByOwnClock := timed && left < time.Duration(earlier)*time.Millisecond
+	return onceStart{call: call, key: startKeyOf(it), blocksNext: !overByCluster && !overByOwnClock}
 }
 
-// refusal returns the error for a start that comes too early, or nil if the job may start.
-func (j onceStart) refusal(job string) error {
-	if !j.blocksNext {
-		return nil
+// onceSkip has the facts about a call that comes too early.
+type onceSkip struct {
+	ranHere     bool
+	askedBefore bool
+	witnessed   bool // as in jobClock.witnessed
+}
+
+// explain returns the cause of a skip, and its description. device has started the last run.
+func (k onceSkip) explain(device string) (cause, text string) {
+	const doubt = "; the agent has started since then, so that may be longer ago than this device's clock shows"
+	switch {
+	case k.ranHere && k.witnessed:
+		return api.CauseRanHere, "it ran already, on this device"
+	case k.ranHere:
+		return api.CauseRanHere, "it ran already, on this device" + doubt
+	case !k.witnessed:
+		return api.CauseTimeUnknown, "it ran already, on device " + device + doubt
+	case k.askedBefore:
+		return api.CauseAskedBefore, "it ran already, on device " + device + ", and this device has asked since then"
 	}
-	device, _, _ := strings.Cut(j.call, " ")
-	return fail(http.StatusConflict, api.CodeRanLately, "%s: it ran already, on device %s", job, device)
+	return api.CauseRanElsewhere, "it ran already, on device " + device
+}
+
+// refuseStart returns the error for a call that comes too early after the last start.
+func (s *Server) refuseStart(req *request, last onceStart) error {
+	if last.key.Index == 0 { // the call has lost a race, and a very short pause is over already
+		return fail(http.StatusConflict, api.CodeRanLately, "%s: it ran already", req.name)
+	}
+	s.noteJobs() // the power may fail before the next poll
+	device, _, _ := strings.Cut(last.call, " ")
+	skip := onceSkip{
+		ranHere:     device == string(s.Locks.Self()),
+		askedBefore: s.jobs.refuse(last.key, req.key),
+		witnessed:   s.jobs.witnessed(last.key),
+	}
+	cause, text := skip.explain(device)
+	refusal := fail(http.StatusConflict, api.CodeRanLately, "%s: %s", req.name, text)
+	refusal.Cause = cause
+	return refusal
 }
 
 // startOnce answers 200 if the job may start now. Every device then refuses the next start.
@@ -68,12 +99,15 @@ func (s *Server) startOnce(ctx context.Context, req *request) (any, error) {
 	if err := errors.Join(req.invalid, lock.CheckName(req.name)); err != nil {
 		return nil, err
 	}
+	if err := s.awaitStarts(ctx); err != nil {
+		return nil, err
+	}
 	call := string(s.Locks.Self()) + " " + req.key
 	switch last := s.lastStart(req.name, every); {
 	case req.key != "" && last.call == call: // an earlier try of this call was committed, and the cluster repeats its result
 	case last.blocksNext:
-		return nil, last.refusal(req.name) // this refusal writes no entry
-	case last.index != 0:
+		return nil, s.refuseStart(req, last) // this refusal writes no entry
+	case last.key.Index != 0:
 		if err := s.forgetStart(ctx, *req, last); err != nil {
 			return nil, err
 		}
@@ -86,16 +120,20 @@ func (s *Server) startOnce(ctx context.Context, req *request) (any, error) {
 		return nil, err
 	}
 	_, result, err := s.cluster.commit(ctx, req, command)
-	if err == nil && result.Outcome == kv.CompareFailed {
-		err = fail(http.StatusConflict, api.CodeRanLately, "%s: it ran already", req.name)
+	switch {
+	case err != nil:
+		return nil, err
+	case result.Outcome == kv.CompareFailed:
+		return nil, s.refuseStart(req, s.lastStart(req.name, every))
 	}
-	return api.Lock{Name: req.name}, err
+	s.noteJobs() // the power may fail before the next poll
+	return api.Lock{Name: req.name}, nil
 }
 
 // forgetStart deletes the key of a start, unless a newer start has replaced the key. The deletion is a separate
 // command, because each try under one Idempotency-Key must propose the same bytes.
 func (s *Server) forgetStart(ctx context.Context, req request, last onceStart) error {
-	command, err := kv.Delete(onceKey(req.name), &last.index)
+	command, err := kv.Delete(onceKey(req.name), &last.key.Index)
 	if err != nil {
 		return err
 	}

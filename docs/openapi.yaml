@@ -1206,6 +1206,12 @@ components:
         message: {type: string, description: "For people, with the next step."}
         retry_after_ms: {type: integer, format: int64}
         resume_from: {type: integer, format: int64, description: The index at which a watch can continue.}
+        cause:
+          type: string
+          enum: [ran_here, time_unknown, asked_before, ran_elsewhere]
+          description: |
+            For `ran_lately`, the first that applies: this device has started the last run; its agent has started since, so the run may be
+            longer ago than its clocks show; it has refused another call since; another device has run the job.
     Applied:
       type: object
       required: [index, term]

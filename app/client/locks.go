@@ -92,7 +92,7 @@ func (c *Client) MoveLock(ctx context.Context, name, to string) (api.Lock, error
 }
 
 // StartOnce returns nil if the job may start now. Every device then refuses the next start for the
-// given time. A refusal has the code api.CodeRanLately. StartOnce repeats the call like Retry:
+// given time. A refusal has the code api.CodeRanLately, and a Cause. StartOnce repeats the call like Retry:
 // otherwise a lost answer would mean that the job runs on no device.
 func (c *Client) StartOnce(ctx context.Context, name string, every time.Duration) error {
 	return c.Retry(ctx, Key{}, func(ctx context.Context, keyed *Client) error {

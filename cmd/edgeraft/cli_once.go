@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"fmt"
 	"os"
 	"syscall"
 	"time"
@@ -19,6 +20,7 @@ var onceCommand = command{
 	summary: "run a cron job on one device only, or on one device after the other",
 	details: "Put the same line into the crontab of every device. The first device runs the command. On the others, `once` ends\n" +
 		"with exit code 0. It allows the next run after 90 % of the time, because clocks differ.\n" +
+		"A skip for any other reason prints a line. Without --every, a second call on one device within a day fails.\n" +
 		"With --until-healthy, every device runs the command, one after the other, and may restart. The next device waits until\n" +
 		"all are alive again.",
 	example: "edgeraft once --every 24h backup -- /usr/local/bin/backup\nsudo edgeraft once --until-healthy reboot -- systemctl reboot",
@@ -40,8 +42,9 @@ var onceCommand = command{
 				return job.Fail(ctx, err)
 			}
 			job.Recover(ctx)
+			chosen := ifGiven(fs, "every", every) != nil
 			if !*retry && !*turns {
-				return startOnce(ctx, inv, job)
+				return inv.onceResult(startOnce(ctx, inv, job), chosen)
 			}
 			o := runner.Options{Agent: agent, Name: job.Name, Command: inv.args[1:], Wait: -1, Log: inv.note}
 			if *turns {
@@ -52,9 +55,26 @@ var onceCommand = command{
 			if _, failed := errors.AsType[runner.StartError](err); failed {
 				return job.Fail(ctx, err)
 			}
-			return inv.lockResult(code, err)
+			return inv.onceResult(inv.lockResult(code, err), chosen)
 		}
 	},
+}
+
+// onceResult turns the agent's refusal of a run into a skip, and passes on any other result. chosen says that the line
+// has --every. Without it, a second call shows that cron calls more often than the default allows.
+func (inv *invocation) onceResult(err error, chosen bool) error {
+	refusal, ok := errors.AsType[*client.Error](err)
+	if !ok || refusal.Code != api.CodeRanLately {
+		return err
+	}
+	secondCall := refusal.Cause == api.CauseRanHere || refusal.Cause == api.CauseAskedBefore
+	switch {
+	case secondCall && !chosen:
+		return fmt.Errorf("skipped %s\nwithout --every, a job runs once a day; give the interval of its cron line, such as --every 1h", refusal.Message)
+	case refusal.Cause == api.CauseRanHere || refusal.Cause == api.CauseTimeUnknown:
+		inv.note("skipped %s", refusal.Message)
+	}
+	return nil
 }
 
 // startOnce asks the agent whether the command may start now. Then the command replaces this process.
@@ -62,9 +82,6 @@ func startOnce(ctx context.Context, inv *invocation, job runner.Job) error {
 	err := inv.do(ctx, func(ctx context.Context, agent *client.Client) error {
 		return agent.StartOnce(ctx, job.Name, job.Every)
 	})
-	if client.Code(err) == api.CodeRanLately {
-		return nil
-	}
 	if err != nil {
 		return err
 	}

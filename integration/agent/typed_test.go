@@ -67,7 +67,8 @@ func TestJobs(t *testing.T) {
 		if screen, _ := a.CLI("", "status"); strings.Contains(screen, "could not start") {
 			t.Errorf("the finding outlasts a run: %s", screen)
 		}
-		a.Expect(0, "", "once", flag, "--every", "1h", job, "--", "false")
+		a.Expect(1, "--every 1h", "once", flag, job, "--", "true")
+		a.Expect(0, "ran already, on this device", "once", flag, "--every", "1h", job, "--", "false")
 		lab.Eventually(t, "a shorter interval counts", time.Minute*harness.Slowness, func() error {
 			if out, err := a.CLI("", "once", flag, "--every", "1s", job, "--", script); err != nil || out != "ran\n" {
 				return fmt.Errorf("%q, %v", out, err)

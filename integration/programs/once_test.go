@@ -54,3 +54,27 @@ func TestOnce(t *testing.T) {
 		t.Error("the exit code of the command is lost")
 	}
 }
+
+// Cluster time stands still while all devices are off, and the device of the last run does not return.
+func TestOnceAfterAPowerCut(t *testing.T) {
+	t.Parallel()
+	const every = 3 * time.Second
+	c := harness.QuietCluster(t)
+	line := []string{"once", "--every", every.String(), "report", "--", "echo", "ran"}
+	for _, a := range c.Agents {
+		a.Must(line...)
+	}
+	nextCall := time.After(every)
+	for _, a := range c.Agents {
+		a.Proc.Kill()
+	}
+	<-nextCall
+	returning := c.Agents[1:]
+	for _, a := range returning {
+		a.Start()
+	}
+	c.AwaitLeader(returning)
+	if got := returning[0].Must(line...); got != "ran" {
+		t.Errorf("the run that is due printed %q", got)
+	}
+}

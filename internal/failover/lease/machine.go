@@ -20,7 +20,6 @@ const (
 // These errors can appear in Finish.
 var (
 	ErrNotAcquired = errors.New("the lock was not acquired")
-	ErrRanLately   = errors.New("it ran already")
 	ErrLost        = errors.New("the lock was lost, and the program was stopped")
 	ErrMoved       = errors.New("the lock goes to another device")
 )

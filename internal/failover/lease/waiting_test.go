@@ -34,7 +34,7 @@ func TestWaitEnds(t *testing.T) {
 		"a stop during the call for the lock": {[]Event{Surveyed{}, Stop{errTest}, held}, ErrNotAcquired},
 		"a stop between two attempts":         {[]Event{Surveyed{}, Acquired{Reply: noAnswer}, Stop{errTest}}, ErrNotAcquired},
 		"the call is forbidden":               {[]Event{Surveyed{}, Acquired{Reply: Reply{errTest, api.CodeForbidden}}}, errTest},
-		"the cron job has run lately":         {[]Event{Surveyed{}, Acquired{Reply: Reply{errTest, api.CodeRanLately}}}, ErrRanLately},
+		"the cron job has run lately":         {[]Event{Surveyed{}, Acquired{Reply: Reply{errTest, api.CodeRanLately}}}, errTest},
 	} {
 		t.Run(name, func(t *testing.T) {
 			newScene(t, Config{}).send(Begin{}).send(c.events...).finishes(0, c.want)

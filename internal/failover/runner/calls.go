@@ -2,6 +2,7 @@ package runner
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -146,12 +147,15 @@ func (o Options) pin(ctx context.Context, p lease.Pin) lease.Pinned {
 	return lease.Pinned{Reply: reply(err)}
 }
 
-// recordRun tells all devices that a job has ended. The time until the next run counts from the begin of
-// this one.
+// recordRun tells all devices that a job has ended.
 func (o Options) recordRun(took time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), recordTimeout)
 	defer cancel()
-	return o.Agent.StartOnce(ctx, o.Name, max(o.Every-took, time.Second))
+	err := o.Agent.StartOnce(ctx, o.Name, untilNextRun(o.Every, time.Since(o.called)-took, took))
+	if client.Code(err) == api.CodeRanLately { // the caller would take that code for a skipped run
+		return errors.New("the job has run, and a call without --retry has also started it meanwhile")
+	}
+	return err
 }
 
 func (o Options) releaseLock(ctx context.Context, r lease.Release) error {

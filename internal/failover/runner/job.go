@@ -67,3 +67,9 @@ func (j Job) remove(ctx context.Context, key string) error {
 	_, err := j.Agent.Txn(ctx, api.Txn{Then: []api.Operation{{Op: "delete", Key: key}}})
 	return err
 }
+
+// untilNextRun returns what is left of a job's interval at the end of a run. The interval counts from cron's call, so
+// that a run which has waited for a quorum, or for a device that then died, does not cost the next one.
+func untilNextRun(every, waited, took time.Duration) time.Duration {
+	return max(every-waited%every-took, time.Second)
+}
