@@ -20,7 +20,8 @@ var onceCommand = command{
 	summary: "run a cron job on one device only, or on one device after the other",
 	details: "Put the same line into the crontab of every device. The first device runs the command. On the others, `once` ends\n" +
 		"with exit code 0. It allows the next run after 90 % of the time, because clocks differ.\n" +
-		"A skip for any other reason prints a line. Without --every, a second call on one device within a day fails.\n" +
+		"A skip for any other reason than another device's run prints a line.\n" +
+		"Without --every, a second call on one device within a day fails.\n" +
 		"With --until-healthy, every device runs the command, one after the other, and may restart. The next device waits until\n" +
 		"all are alive again.",
 	example: "edgeraft once --every 24h backup -- /usr/local/bin/backup\nsudo edgeraft once --until-healthy reboot -- systemctl reboot",
