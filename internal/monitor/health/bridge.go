@@ -10,7 +10,8 @@ func bridgeFailed(f *Facts) []found {
 // bridgeOverloaded needs a person even if requests were only delayed, because a broker tells nobody what it drops.
 func bridgeOverloaded(f *Facts) []found {
 	return f.when(f.Device.BridgeOverload != "", "The bridge on "+f.self()+" is overloaded, so requests may be lost.",
-		f.Device.BridgeOverload+". Make the clients send more slowly, and repeat what is missing.", "edgeraft status --verbose   (on that device; it counts them)")
+		f.Device.BridgeOverload+". Make the clients send more slowly, and repeat what is missing.",
+		"edgeraft status --verbose   (on that device; it counts them)")
 }
 
 func bridgeRefused(f *Facts) []found {
