@@ -120,6 +120,7 @@ func TestBridgeCountsFloodsAndLargeMessages(t *testing.T) {
 		}
 		return nil
 	})
+	a.AwaitFinding("bridge_overloaded")
 	lab.Eventually(t, "the bridge takes requests again", 60*time.Second*harness.Slowness, func() error {
 		b.publish("set/house/flood", "over")
 		if got := a.Must("get", "house/flood"); got != "over" {
