@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"net/http"
 	"net/url"
+	"strconv"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -41,9 +42,15 @@ func (c *Client) viaOutbox(ctx context.Context, opts JobOptions, put func(contex
 	return queued, err
 }
 
-// OutboxJobs lists the jobs of a queue in this device's outbox, oldest first. It needs no quorum.
+// OutboxJobs lists the jobs of a queue in this device's outbox, oldest first. It needs no quorum. An outbox may
+// have more jobs than fit into memory, which OutboxPage reads in parts.
 func (c *Client) OutboxJobs(ctx context.Context, queue string) ([]api.Job, error) {
 	return c.jobPages(ctx, outboxPath(queue), url.Values{})
+}
+
+// OutboxPage returns one page of OutboxJobs. after is 0, or the Next of the page before.
+func (c *Client) OutboxPage(ctx context.Context, queue string, after uint64) (api.Jobs, error) {
+	return ask[api.Jobs](ctx, c, call{method: http.MethodGet, path: outboxPath(queue), query: url.Values{"after": {strconv.FormatUint(after, 10)}}})
 }
 
 // DropOutboxJobs removes all jobs of a queue from this device's outbox. It needs no quorum.

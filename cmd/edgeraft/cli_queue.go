@@ -142,7 +142,13 @@ var queueListCommand = command{
 		if len(inv.args) == 0 {
 			return ask((*client.Client).Queues, func(inv *invocation, q api.Queues) { printQueues(inv.stdout, slices.Concat(q.Queues, q.Idle)) })(ctx, inv)
 		}
-		jobs, err := inv.jobs(ctx, strings.Join(inv.args[1:], ""))
+		state := strings.Join(inv.args[1:], "")
+		if state == api.JobOutbox {
+			return inv.listOutbox(ctx, inv.args[0])
+		}
+		jobs, err := call(ctx, inv, func(agent *client.Client, ctx context.Context) ([]api.Job, error) {
+			return agent.Jobs(ctx, inv.args[0], state)
+		})
 		if err != nil {
 			return err
 		}
@@ -212,16 +218,6 @@ var queueDropCommand = command{
 		}
 		return ask(drop, func(inv *invocation, dropped api.JobCount) { inv.say("%d", dropped.Count) })(ctx, inv)
 	}),
-}
-
-// jobs lists the queue that the first argument names.
-func (inv *invocation) jobs(ctx context.Context, state string) ([]api.Job, error) {
-	return call(ctx, inv, func(agent *client.Client, ctx context.Context) ([]api.Job, error) {
-		if state == api.JobOutbox {
-			return agent.OutboxJobs(ctx, inv.args[0])
-		}
-		return agent.Jobs(ctx, inv.args[0], state)
-	})
 }
 
 // knownMembers returns none at a limited socket. Devices are then shown by their IDs.

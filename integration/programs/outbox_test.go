@@ -3,11 +3,13 @@ package programs
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -164,6 +166,25 @@ func TestOutboxOutlastsAnUpgradeAndARecovery(t *testing.T) {
 	putInOutbox(sensor, "d", "e")
 	sensor.AwaitCLI("recover", "--yes", "--cluster-id", sensor.MustStatus().Cluster.ID)
 	forwards(sensor, "a", "b", "c", "d", "e")
+}
+
+func TestOutboxIsListedPageByPage(t *testing.T) {
+	t.Parallel()
+	a := harness.NewLoneAgent(t)
+	a.StartAlone()
+	for batches := range 4 {
+		var listed api.Jobs
+		output := a.Must("queue", "list", "--json", testQueue, "outbox")
+		if err := json.Unmarshal([]byte(output), &listed); err != nil || len(listed.Jobs) != 600*batches {
+			t.Fatalf("%d jobs of %d batches are listed: %v", len(listed.Jobs), batches, err)
+		}
+		if _, err := a.Client.PutJobsViaOutbox(t.Context(), testQueue, slices.Repeat([][]byte{[]byte("[x]")}, 600), client.JobOptions{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if rows := strings.Count(a.Must("queue", "list", testQueue, "outbox"), "[x]"); rows != 2400 {
+		t.Errorf("the table has %d jobs", rows)
+	}
 }
 
 func TestOutboxOnFullCard(t *testing.T) {
