@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// maxWriteBytes limits the commands that share a write, so that they fit into a segment of the usual size.
+// maxWriteBytes limits the jobs that share a write, so that they fit into a segment of the usual size.
 const maxWriteBytes = maxSegmentBytes / 2
 
 // Put is a job with its caller.
@@ -58,7 +58,7 @@ func (b *Box) takePending(queue string) (puts []*pendingPut) {
 		if p.Queue != queue {
 			return false
 		}
-		bytes += len(p.Command)
+		bytes += p.size()
 		if len(puts) > 0 && bytes > maxWriteBytes {
 			return false
 		}
@@ -84,7 +84,7 @@ func (b *Box) store(puts []*pendingPut) error {
 	if err := bl.files.append(records, func(bytes int) error { return b.prepareSegment(bl, bytes) }); err != nil {
 		return err
 	}
-	b.noteStored(bl, jobs, records)
+	b.noteStored(bl, jobs)
 	return nil
 }
 
@@ -112,9 +112,11 @@ func (b *Box) prepareSegment(bl Backlog, bytes int) error {
 }
 
 // noteStored shows jobs to the readers, once their records are durable. The caller holds writing.
-func (b *Box) noteStored(bl Backlog, jobs []Job, records []record) {
-	for i, j := range jobs {
-		j.Position = records[i].last()
+func (b *Box) noteStored(bl Backlog, jobs []Job) {
+	position := bl.last
+	for _, j := range jobs {
+		position += uint64(j.count())
+		j.Position = position
 		b.keys.remember(j)
 	}
 	b.mu.Lock()

@@ -19,8 +19,8 @@ import (
 const shortBacklog = queue.MaxBatchJobs
 
 var (
-	ErrFull     = errors.New("this device's outbox has no more room for this queue or this program")
-	ErrCardFull = errors.New("this device's card is nearly full, and the outbox leaves a tenth of it free")
+	ErrFull     = errors.New("this device's outbox has no more room for this queue, or for further queues of this program")
+	ErrCardFull = errors.New("this device's card has too little room; the outbox leaves a tenth of it free, and some more for other queues")
 	// ErrFailed is final: nothing more is written until the next Open, because a retry after a failed flush could
 	// report a false success.
 	ErrFailed    = errors.New("the outbox has failed")
@@ -215,18 +215,17 @@ func (b *Box) AwaitEmpty(ctx context.Context, queue string) bool {
 func (b *Box) Read(queue string, after uint64, maxJobs, maxBytes int) (jobs []Job, more bool, err error) {
 	bl, _ := b.backlog(queue)
 	for position := max(after, bl.goneUpTo); position < bl.last; {
-		records, end, err := bl.files.recordsAfter(position)
+		found, end, err := bl.files.readAfter(position)
 		if err != nil {
 			return nil, false, b.fail(err)
 		}
-		for _, r := range records {
-			// Add has not yet noted a job beyond bl.last, so Forwarded must not get it.
-			if r.last() > bl.last {
-				break
-			}
-			j, err := jobOf(queue, r)
+		for j, err := range jobsIn(queue, found) {
 			if err != nil {
 				return nil, false, b.fail(err)
+			}
+			// Add has not yet noted a job beyond bl.last, so Forwarded must not get it.
+			if j.Position > bl.last {
+				break
 			}
 			maxJobs -= j.count()
 			maxBytes -= len(j.Command)
@@ -237,7 +236,7 @@ func (b *Box) Read(queue string, after uint64, maxJobs, maxBytes int) (jobs []Jo
 		}
 		position = end
 	}
-	// Damage has taken all waiting jobs, so no call of Forwarded will empty the backlog.
+	// All waiting jobs are damaged or torn, so no call of Forwarded will empty the backlog.
 	if len(jobs) == 0 && after <= bl.goneUpTo && bl.Jobs() > 0 {
 		b.removeUpTo(bl, bl.last)
 	}

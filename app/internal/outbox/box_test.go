@@ -13,6 +13,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/edgeraft/edgeraft/app/queue"
 	"github.com/edgeraft/edgeraft/boltlog"
 )
 
@@ -46,6 +47,27 @@ func reboot(t testing.TB, b *Box) *Box { return openIn(t, copyOf(t, b)) }
 
 func putOf(text string) Put {
 	return Put{Job: Job{Queue: "q", Command: []byte(text), Key: []byte(text), Repeatable: true}}
+}
+
+func batchOf(t testing.TB, values ...string) Put {
+	put := queue.Command{Kind: queue.Put, Queue: "q", Attempts: 5, Value: []byte(values[0])}
+	for _, value := range values[1:] {
+		put.More = append(put.More, []byte(value))
+	}
+	command, err := put.Encode()
+	must(t, err)
+	return Put{Job: Job{Queue: "q", Command: command, More: len(put.More), Key: []byte(values[0]), Repeatable: true}}
+}
+
+// valuesOf returns the value of each job of the puts of batchOf.
+func valuesOf(jobs []Job) (values []string) {
+	for _, j := range jobs {
+		put, _ := queue.Decode(j.Command)
+		for _, value := range put.Values() {
+			values = append(values, string(value))
+		}
+	}
+	return values
 }
 
 func jobsOf(t testing.TB, b *Box) []Job {
@@ -256,6 +278,17 @@ func TestOpenReadsOnlyTheNewestSegment(t *testing.T) {
 	b = reboot(t, b)
 	if _, _, err := b.Read("q", 0, 1, 1); b.State().Backlogs[0].Jobs() != 40_000 || !b.Knows("reading 0") || !errors.Is(err, syscall.EISDIR) {
 		t.Errorf("the outbox has %+v, and its first job gives %v", b.State(), err)
+	}
+}
+
+// The cluster may have the batch under its key, and knows it again only by the same bytes.
+func TestABatchComesBackByteForByte(t *testing.T) {
+	t.Parallel()
+	b := open(t)
+	put := batchOf(t, "", "a", "", "b")
+	must(t, b.Add(put))
+	if got := jobsOf(t, reboot(t, b)); len(got) != 1 || string(got[0].Command) != string(put.Command) || !got[0].Repeatable {
+		t.Errorf("got %+v", got)
 	}
 }
 

@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -19,7 +20,7 @@ const (
 )
 
 // chain is a series of segments, which gets records at one end and loses them at the other. Any goroutine may call
-// recordsAfter. The callers of the other methods hold Box.writing.
+// readAfter. The callers of the other methods hold Box.writing.
 type chain struct {
 	folder *folder
 	name   string
@@ -31,34 +32,35 @@ type chain struct {
 	segments []segment
 	// last is the newest position that is durable.
 	last uint64
-	// noted has the first position of each segment whose damage has been noted since Open.
-	noted map[uint64]bool
 }
 
 func newChain(f *folder, name string) *chain {
-	return &chain{folder: f, name: name, last: leastStart + rand.Uint64N(leastStart), noted: map[uint64]bool{}}
+	return &chain{folder: f, name: name, last: leastStart + rand.Uint64N(leastStart)}
 }
 
-// load takes over the segments of an earlier run, and returns the records of the newest one.
-func (c *chain) load(segments []segment) ([]record, error) {
+// load takes over the segments of an earlier run, and returns the content of the newest one.
+func (c *chain) load(segments []segment) (content, error) {
 	c.segments = segments
 	newest := c.newest()
 	if err := settle(c.folder.pathOf(newest)); err != nil {
-		return nil, err
+		return content{}, err
 	}
 	found, err := c.read(newest, 0)
 	// Damage may have taken the newest jobs. Their positions are not used again if the name of a file has them.
 	c.last = max(newest.first, c.gone())
 	for _, r := range found.records {
-		c.last = max(c.last, r.last())
+		c.last = max(c.last, r.position)
 	}
 	c.tail = tail{home: found.usedBlocks}
 	// A damaged segment gets no more records. If the card read a lost one again, two records would have one position.
 	if found.spoiledBytes > 0 {
-		c.tail.home = newest.size / blockBytes
+		c.closeNewest()
 	}
-	return found.records, err
+	return found, err
 }
+
+// closeNewest makes the next append begin a segment.
+func (c *chain) closeNewest() { c.tail = tail{home: c.newest().size / blockBytes} }
 
 func (c *chain) newest() segment { return c.segments[len(c.segments)-1] }
 
@@ -87,21 +89,22 @@ func (c *chain) indexOf(position uint64) int {
 	return max(i-1, 0)
 }
 
-// recordsAfter returns the records of one segment that end after a position, and the position at which that segment ends.
-func (c *chain) recordsAfter(after uint64) (records []record, end uint64, err error) {
+// readAfter returns the content of one segment after a position, and the position at which that segment ends.
+func (c *chain) readAfter(after uint64) (found content, end uint64, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	end = c.last
 	if len(c.segments) == 0 {
-		return nil, end, nil
+		return content{}, end, nil
 	}
 	i := c.indexOf(after + 1)
 	if i+1 < len(c.segments) {
 		end = c.segments[i+1].first - 1
 	}
-	found, err := c.read(c.segments[i], end)
+	found, err = c.read(c.segments[i], end)
 	// A record beyond the end is being flushed, and may never become durable.
-	return slices.DeleteFunc(found.records, func(r record) bool { return r.last() <= after || r.last() > end }), end, err
+	found.records = slices.DeleteFunc(found.records, func(r record) bool { return r.position <= after || r.position > end })
+	return found, end, err
 }
 
 // read parses a segment whose records should reach up to end, and notes its damage. It fails if the note cannot be
@@ -115,26 +118,10 @@ func (c *chain) read(s segment, end uint64) (content, error) {
 	if err != nil {
 		return content{}, err
 	}
-	reached := s.first - 1
-	if n := len(found.records); n > 0 {
-		reached = found.records[n-1].last()
+	if damage := describeDamage(s, found, end); damage != "" {
+		err = c.folder.noteOnce(s, damage)
 	}
-	var damage string
-	switch {
-	case c.noted[s.first]:
-		return found, nil
-	case found.spoiledBytes > 0:
-		damage = fmt.Sprintf("%s: %d bytes of the file %s are damaged", c.name, found.spoiledBytes, s.fileName())
-	case reached < end:
-		damage = fmt.Sprintf("%s: %d jobs are missing after the file %s", c.name, end-reached, s.fileName())
-	default:
-		return found, nil
-	}
-	if err := c.folder.noteDamage(damage); err != nil {
-		return content{}, err
-	}
-	c.noted[s.first] = true
-	return found, nil
+	return found, err
 }
 
 // append gives the records their positions, and makes them durable. If they need a new segment, it first calls
@@ -152,12 +139,10 @@ func (c *chain) append(records []record, beforeGrowth func(bytes int) error) err
 
 // number gives the records the next positions, and returns the last one.
 func (c *chain) number(records []record) (last uint64) {
-	last = c.last
 	for i := range records {
-		records[i].first = last + 1
-		last = records[i].last()
+		records[i].position = c.last + 1 + uint64(i)
 	}
-	return last
+	return c.last + uint64(len(records))
 }
 
 func (c *chain) overwrite(writes []blockWrite, next tail, last uint64) error {
@@ -182,6 +167,9 @@ func (c *chain) overwrite(writes []blockWrite, next tail, last uint64) error {
 // appendSegment is append into a new segment. A power cut leaves either all of the records or none.
 func (c *chain) appendSegment(records []record, beforeGrowth func(bytes int) error) error {
 	s := segment{chain: c.name, first: c.last + 1}
+	if len(c.segments) == 0 {
+		s.gone = c.last
+	}
 	last := c.number(records)
 	payload := s.encode(records)
 	s.size = max(minSegmentBytes, min(c.bytes(), maxSegmentBytes), blocksFor(len(payload))*blockBytes)
@@ -190,6 +178,11 @@ func (c *chain) appendSegment(records []record, beforeGrowth func(bytes int) err
 	}
 	if err := c.folder.create(s, s.seal(payload, 0, s.size/blockBytes)); err != nil {
 		return err
+	}
+	// The errors are ignored, because the records are durable, and the tag only shows the loss of their file.
+	_ = c.folder.tag(s, tagNewest)
+	if len(c.segments) > 0 {
+		_ = c.folder.untag(c.newest(), tagNewest)
 	}
 	c.tail, _ = tail{}.with(payload)
 	c.mu.Lock()
@@ -215,7 +208,7 @@ func (c *chain) trim(gone uint64) error {
 			return err
 		}
 	}
-	if err := c.folder.flush(); err != nil {
+	if err := errors.Join(c.folder.untag(c.newest(), tagNewest), c.folder.flush()); err != nil {
 		return err
 	}
 	if err := c.removeOldest(1); err != nil {
@@ -240,10 +233,9 @@ func (c *chain) removeOldest(n int) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, s := range c.segments[:n] {
-		if err := os.RemoveAll(c.folder.pathOf(s)); err != nil {
+		if err := errors.Join(c.folder.untag(s, tagNoted), os.RemoveAll(c.folder.pathOf(s))); err != nil {
 			return err
 		}
-		delete(c.noted, s.first)
 		c.segments = c.segments[1:]
 	}
 	return nil

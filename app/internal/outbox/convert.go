@@ -77,16 +77,16 @@ func (b *Box) convert(s Storage) error {
 // left no gap. The jobs keep their Series and Number, because the cluster may have some of them already.
 func (b *Box) convertJobs(name string, jobs []Job) error {
 	if bl, exists := b.backlog(name); exists {
-		newest, _, err := b.Read(name, bl.last-1, 1, 0)
+		newest, _, err := b.Read(name, bl.files.newest().first-1, MaxBytes, MaxBytes)
 		if err != nil {
 			return err
 		}
-		jobs = jobs[1+slices.IndexFunc(jobs, func(j Job) bool { return len(newest) > 0 && j.name() == newest[0].name() }):]
+		jobs = jobs[1+slices.IndexFunc(jobs, func(j Job) bool { return len(newest) > 0 && j.isSamePut(newest[len(newest)-1]) }):]
 	}
 	for len(jobs) > 0 {
 		n := 0
 		for bytes := 0; n < len(jobs) && bytes < maxSegmentBytes; n++ {
-			bytes += len(jobs[n].Command)
+			bytes += jobs[n].size()
 		}
 		records, err := recordsOf(jobs[:n])
 		if err != nil {
@@ -96,7 +96,7 @@ func (b *Box) convertJobs(name string, jobs []Job) error {
 		if err := bl.files.appendSegment(records, func(int) error { return b.keys.save() }); err != nil {
 			return err
 		}
-		b.noteStored(bl, jobs[:n], records)
+		b.noteStored(bl, jobs[:n])
 		jobs = jobs[n:]
 	}
 	return nil

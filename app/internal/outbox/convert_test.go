@@ -17,9 +17,9 @@ import (
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
 
-// writeDatabase writes an outbox in the format of release 0.7, and returns the commands of its jobs. The tests of package
+// writeDatabase writes an outbox in the format of release 0.7, and returns the values of its jobs. The tests of package
 // agent convert the files that the releases themselves have written.
-func writeDatabase(t *testing.T, dir string, jobs, size int) (commands []string) {
+func writeDatabase(t *testing.T, dir string, batches, size int) (values []string) {
 	db, err := bolt.Open(filepath.Join(dir, databaseName), 0o600, &bolt.Options{PageSize: 4096, NoFreelistSync: true})
 	must(t, err)
 	err = db.Update(func(tx *bolt.Tx) error {
@@ -32,17 +32,18 @@ func writeDatabase(t *testing.T, dir string, jobs, size int) (commands []string)
 			must(t, b.Put(key, binary.BigEndian.AppendUint32(body, crc32.ChecksumIEEE(slices.Concat(key, body)))))
 		}
 		put("keys", make([]byte, 8), map[int]any{1: digestOf([]byte("forwarded")), 2: 7})
-		for i := range uint64(jobs) {
+		for i := range uint64(batches) {
 			key := fmt.Append(nil, "job ", i)
-			commands = append(commands, fmt.Sprintf("%-*s", size, key))
-			put("jobs", binary.BigEndian.AppendUint64([]byte("q\x00"), 26+i), Job{Command: []byte(commands[i]), Series: []byte("s"), Key: key, More: 1})
+			values = append(values, fmt.Sprintf("%-*s", size, key), "second")
+			command := batchOf(t, values[2*i:]...).Command
+			put("jobs", binary.BigEndian.AppendUint64([]byte("q\x00"), 26+i), Job{Command: command, Series: []byte("s"), Key: key, More: 1})
 			put("keys", binary.BigEndian.AppendUint64(nil, 1+i), map[int]any{1: digestOf(key), 2: 9})
 		}
-		put("lines", []byte("q"), map[int]any{1: 25, 2: 25 + jobs, 3: 2 * jobs})
+		put("lines", []byte("q"), map[int]any{1: 25, 2: 25 + batches, 3: 2 * batches})
 		return nil
 	})
 	must(t, errors.Join(err, db.Close(), smallfile.SyncDir(dir)))
-	return commands
+	return values
 }
 
 func TestConvertedJobsKeepTheirKeys(t *testing.T) {
@@ -68,9 +69,9 @@ func TestConvertedJobsKeepTheirKeys(t *testing.T) {
 func TestJobsFromTheTimeOfADowngradeFollowTheOthers(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	must(t, openIn(t, dir).Add(putOf("before")))
+	must(t, openIn(t, dir).Add(batchOf(t, "before")))
 	want := append([]string{"before"}, writeDatabase(t, dir, 3, 10)...)
-	if got := textsOf(jobsOf(t, openIn(t, dir))); !slices.Equal(got, want) {
+	if got := valuesOf(jobsOf(t, openIn(t, dir))); !slices.Equal(got, want) {
 		t.Errorf("the outbox has %q", got)
 	}
 }

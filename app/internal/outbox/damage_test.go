@@ -38,17 +38,19 @@ func TestDamageCostsOnlyTheJobsInItsBytes(t *testing.T) {
 	t.Parallel()
 	dice := rand.New(rand.NewPCG(1, 2))
 	whole := open(t)
-	for i := range 150 {
-		size := []int{0, 100, 100, 100, 100, 1500, 9000}[dice.IntN(7)]
-		must(t, whole.Add(Put{Job: Job{Queue: "q", Command: fmt.Appendf(nil, "job %d %s", i, strings.Repeat("x", size)), More: i % 3}}))
+	var values []string
+	for range 100 {
+		before := len(values)
+		for range []int{1, 1, 1, 2, 8}[dice.IntN(5)] {
+			size := []int{0, 100, 100, 100, 100, 100, 1500, 5000}[dice.IntN(8)]
+			values = append(values, fmt.Sprintf("job %d %s", len(values), strings.Repeat("x", size)))
+		}
+		must(t, whole.Add(batchOf(t, values[before:]...)))
 	}
-	jobs := jobsOf(t, whole)
 	bl, _ := whole.backlog("q")
-	records, err := recordsOf(jobs)
+	records, err := recordsOf(jobsOf(t, whole))
 	must(t, err)
-	for i, j := range jobs {
-		records[i].first = j.Position - uint64(j.More)
-	}
+	(&chain{last: bl.goneUpTo}).number(records)
 	for seed := range uint64(100) {
 		dice := rand.New(rand.NewPCG(seed, 0))
 		dir := copyOf(t, whole)
@@ -61,15 +63,15 @@ func TestDamageCostsOnlyTheJobsInItsBytes(t *testing.T) {
 
 		var want []string
 		payload := payloadOf(append(after, make([]byte, len(before)-len(after))...))
-		for i, j := range jobs {
-			if bl.files.segments[bl.files.indexOf(j.Position)] != hit || bytes.Contains(payload, hit.encode(records[i:i+1])) {
-				want = append(want, string(j.Command))
+		for i, r := range records {
+			if bl.files.segments[bl.files.indexOf(r.position)] != hit || bytes.Contains(payload, hit.encode(records[i:i+1])) {
+				want = append(want, values[i])
 			}
 		}
 		b := openIn(t, dir)
-		must(t, b.Add(putOf("new")))
+		must(t, b.Add(batchOf(t, "new")))
 		b = openIn(t, dir)
-		if got := textsOf(jobsOf(t, b)); !slices.Equal(got, append(want, "new")) {
+		if got := valuesOf(jobsOf(t, b)); !slices.Equal(got, append(want, "new")) {
 			t.Errorf("seed %d: %d jobs are left, want %d", seed, len(got), len(want)+1)
 		}
 		if isWhole := bytes.Equal(before, after); isWhole != (b.Damaged() == "") {
@@ -78,19 +80,40 @@ func TestDamageCostsOnlyTheJobsInItsBytes(t *testing.T) {
 	}
 }
 
-func TestAMissingSegmentIsNoted(t *testing.T) {
+func TestAMissingSegmentIsNotedOnce(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ jobs, missing int }{"oldest": {400, 0}, "middle": {400, 1}, "newest": {400, -1}, "only": {100, 0}} {
+		b := open(t)
+		for i := 0; i < c.jobs; i += 100 {
+			addMany(t, b, i, 100)
+		}
+		bl, _ := b.backlog("q")
+		must(t, os.Remove(b.folder.pathOf(bl.files.segments[(c.missing+len(bl.files.segments))%len(bl.files.segments)])))
+		b = reboot(t, b)
+		if left := len(jobsOf(t, b)); left == c.jobs || left < c.jobs-200 || b.Damaged() == "" {
+			t.Fatalf("without the %s segment, %d jobs are left beside %q", name, left, b.Damaged())
+		}
+		must(t, os.Remove(b.Damaged()))
+		b = reboot(t, b)
+		if jobsOf(t, b); b.Damaged() != "" {
+			t.Errorf("the loss of the %s segment is noted again", name)
+		}
+	}
+}
+
+func TestTheRestOfADamagedBatchDoesNotConfirmItsRepetition(t *testing.T) {
 	t.Parallel()
 	b := open(t)
-	for i := range 10 {
-		addMany(t, b, 100*i, 100)
-	}
+	must(t, b.Add(batchOf(t, "first", "unlucky", "last")))
 	bl, _ := b.backlog("q")
-	missing := int(bl.files.segments[2].first - bl.files.segments[1].first)
-	must(t, os.Remove(b.folder.pathOf(bl.files.segments[1])))
-	for _, b := range []*Box{reboot(t, b), b} {
-		if left := len(jobsOf(t, b)); left != 1000-missing || b.Damaged() == "" {
-			t.Errorf("%d jobs are left beside %q", left, b.Damaged())
-		}
+	path := b.folder.pathOf(bl.files.newest())
+	file, err := os.ReadFile(path)
+	must(t, err)
+	must(t, os.WriteFile(path, bytes.ReplaceAll(file, []byte("unlucky"), []byte("unluckY")), 0o600))
+	b = reboot(t, b)
+	note, err := os.ReadFile(b.Damaged())
+	if got := valuesOf(jobsOf(t, b)); !slices.Equal(got, []string{"first", "last"}) || b.Knows("first") || !bytes.Contains(note, []byte("at least 1\n")) {
+		t.Errorf("%q are left, and the note is %q: %v", got, note, err)
 	}
 }
 

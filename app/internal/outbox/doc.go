@@ -31,13 +31,14 @@
 // # The files
 //
 // The folder "outbox" is made at the first Add. Each backlog is a chain of files, which are called segments. The
-// remembered keys are one more chain, with the name "+keys". Each job or key has a position in its chain, and positions
+// remembered keys are one more chain, with the name "+keys". Each record has a position in its chain, and positions
 // count up from a random number. All that concerns a segment as a whole is in its name, whose numbers are hexadecimal:
 //
 //	CHAIN.FIRST.SIZE.GONE
 //
-// FIRST is the position of its first job, and SIZE is its size in bytes. The jobs of the chain up to the position GONE
-// are forwarded. A sweep renames the oldest segment that is still needed, and deletes those before it.
+// FIRST is the position of its first record, and SIZE is its size in bytes. The jobs of the chain up to the position GONE
+// are forwarded. A sweep renames the oldest segment that is still needed, and deletes those before it. GONE is 0 in the
+// segments after that one.
 //
 // A segment is created whole and never grows, so a later Add changes no metadata, and needs one flush. It consists of
 // sectors of 512 bytes, each of which ends with a CRC-32. The rest of the sectors holds the records, and zeros between
@@ -47,9 +48,8 @@
 //	4 bytes   the CRC-32 of the fields below
 //	1 byte    the version, which is 3
 //	4 bytes   the length of the body
-//	8 bytes   the position of its first job or key
-//	4 bytes   the number of its positions
-//	          the body, which is a Job or a keyChange in CBOR
+//	8 bytes   the position
+//	          the body in CBOR: one job, also of a batch (storedJob), or a change of the keys (keyChange)
 //
 // # Power cuts and damage
 //
@@ -58,7 +58,7 @@
 //
 // A reader searches for the marker, and takes each record whose CRC is right, so a record needs no other byte of its
 // file. The CRCs of the sectors only tell damage from a torn write, which leaves each sector either old or new. Damage
-// is noted in the file "damage.txt" when a reader meets it.
+// is noted in the file "damage.txt" when a reader meets it (damage.go).
 //
 // # Releases 0.6 and 0.7
 //

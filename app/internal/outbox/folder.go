@@ -2,26 +2,19 @@ package outbox
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"math"
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
-const (
-	folderName = "outbox"
-	noteName   = "damage.txt"
-	// maxNoteBytes is the size from which the note of damage gets no further lines.
-	maxNoteBytes = 4096
-)
+const folderName = "outbox"
 
 // folder has the calls on the files of an outbox.
 type folder struct {
@@ -32,8 +25,6 @@ type folder struct {
 }
 
 func (f *folder) pathOf(s segment) string { return filepath.Join(f.path, s.fileName()) }
-
-func (f *folder) notePath() string { return filepath.Join(f.path, noteName) }
 
 func (f *folder) ensure() error {
 	if f.isDurable {
@@ -47,7 +38,8 @@ func (f *folder) ensure() error {
 	return err
 }
 
-// list returns the segments of each chain, oldest first. It deletes the segments that a power cut has left half made.
+// list returns the segments of each chain, oldest first. It deletes the segments that a power cut has left half made,
+// and notes those that are missing.
 func (f *folder) list() (map[string][]segment, error) {
 	entries, err := os.ReadDir(f.path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -66,7 +58,7 @@ func (f *folder) list() (map[string][]segment, error) {
 			err = errors.Join(err, os.Remove(filepath.Join(f.path, name)))
 		}
 	}
-	return chains, err
+	return chains, errors.Join(err, f.noteMissingFiles(chains, entries))
 }
 
 func (f *folder) flush() error { return smallfile.SyncDir(f.path) }
@@ -138,21 +130,6 @@ func settle(path string) error {
 	// The error is ignored, because not every file system supports the call.
 	_ = unix.Fadvise(int(file.Fd()), 0, 0, unix.FADV_DONTNEED)
 	return errors.Join(file.Sync(), file.Close())
-}
-
-// noteDamage adds a line to the note, whose existence is the finding. On a full card an empty note has to do.
-func (f *folder) noteDamage(text string) error {
-	file, err := os.OpenFile(f.notePath(), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
-	if err != nil {
-		return err
-	}
-	info, err := file.Stat()
-	if err == nil && info.Size() < maxNoteBytes {
-		if _, err = fmt.Fprintln(file, time.Now().UTC().Format(time.RFC3339), text); isCardFull(err) {
-			err = nil
-		}
-	}
-	return errors.Join(err, file.Sync(), file.Close(), f.flush())
 }
 
 // cardRoom returns the bytes that may be taken before the last tenth of the card begins.

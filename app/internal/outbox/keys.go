@@ -95,13 +95,13 @@ func (a *acceptedKeys) load(segments []segment) error {
 	if _, err := a.files.load(segments); err != nil {
 		return err
 	}
-	a.inOrder = make([]acceptedKey, 0, min(a.files.last-a.files.gone(), 2*maxAcceptedKeys))
+	a.inOrder = make([]acceptedKey, 0, a.files.bytes()/len(acceptedKey{}))
 	for after := a.files.gone(); after < a.files.last; {
-		records, end, err := a.files.recordsAfter(after)
+		found, end, err := a.files.readAfter(after)
 		if err != nil {
 			return err
 		}
-		for _, r := range records {
+		for _, r := range found.records {
 			var change keyChange
 			if err := wire.Unmarshal(r.body, &change); err != nil {
 				return err
@@ -209,7 +209,7 @@ func (a *acceptedKeys) write(changes ...keyChange) error {
 		if err != nil {
 			return err
 		}
-		records[i] = record{count: max(len(change.Added)/len(acceptedKey{}), 1), body: body}
+		records[i] = record{body: body}
 	}
 	return a.files.append(records, anySize)
 }

@@ -80,12 +80,17 @@ func (b *Box) loadBacklog(queue string, segments []segment) error {
 	if bl.Jobs() == 0 {
 		return nil
 	}
-	for _, r := range newest {
-		j, err := jobOf(queue, r)
+	torn := len(newest.records)
+	for j, err := range jobsIn(queue, newest) {
 		if err != nil {
 			return err
 		}
 		b.keys.remember(j)
+		torn -= j.count()
+	}
+	// If a later power cut spoiled a block of this segment, the rest of a torn batch would pass for a damaged one.
+	if torn > 0 {
+		files.closeNewest()
 	}
 	return nil
 }

@@ -114,6 +114,21 @@ func TestPowerCutAtEveryWrite(t *testing.T) {
 	})
 }
 
+func TestPowerCutAtEveryWriteOfABatch(t *testing.T) {
+	t.Parallel()
+	disk, dir := recordedDisk(t)
+	b := openIn(t, dir)
+	const jobs = 20
+	for range 6 {
+		must(t, b.Add(batchOf(t, slices.Repeat([]string{strings.Repeat("x", 200)}, jobs)...)))
+	}
+	afterEachCut(t, disk, 0, func(at int, mode powercut.Mode, b *Box) {
+		if got := len(valuesOf(jobsOf(t, b))); got%jobs != 0 && (mode != powercut.Garbage || b.Damaged() == "") {
+			t.Errorf("a cut at %d (%v) leaves %d jobs, which is a part of a batch", at, mode, got)
+		}
+	})
+}
+
 func TestPowerCutAtEveryWriteOfTheConversion(t *testing.T) {
 	t.Parallel()
 	disk, dir := recordedDisk(t)
@@ -121,7 +136,7 @@ func TestPowerCutAtEveryWriteOfTheConversion(t *testing.T) {
 	first := disk.Len()
 	openIn(t, dir)
 	afterEachCut(t, disk, first, func(at int, mode powercut.Mode, b *Box) {
-		if got := textsOf(jobsOf(t, b)); !slices.Equal(got, want) || !b.Knows("forwarded") || !b.Knows("job 0") {
+		if got := valuesOf(jobsOf(t, b)); !slices.Equal(got, want) || !b.Knows("forwarded") || !b.Knows("job 0") {
 			t.Errorf("a cut at %d (%v) leaves %d of %d jobs, and %d keys", at, mode, len(got), len(want), len(b.keys.inOrder))
 		}
 	})
@@ -139,7 +154,7 @@ func TestAConversionWithoutRoomKeepsTheDatabase(t *testing.T) {
 	})
 	b := Open(storageIn(dir))
 	disk.Fail(nil)
-	if err := b.Add(putOf("would overtake")); err == nil || !slices.Equal(textsOf(jobsOf(t, openIn(t, dir))), want) {
+	if err := b.Add(putOf("would overtake")); err == nil || !slices.Equal(valuesOf(jobsOf(t, openIn(t, dir))), want) {
 		t.Errorf("a put gets %v, or jobs are lost", err)
 	}
 }

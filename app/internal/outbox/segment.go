@@ -24,12 +24,11 @@ const (
 	blockPayload = blockBytes / sectorBytes * sectorPayload
 
 	// These are the offsets of the fields of a record.
-	sumAt     = 4
-	versionAt = 8
-	lengthAt  = 9
-	firstAt   = 13
-	countAt   = 21
-	bodyAt    = 25
+	sumAt      = 4
+	versionAt  = 8
+	lengthAt   = 9
+	positionAt = 13
+	bodyAt     = 21
 )
 
 var errVersion = errors.New("a later release of edgeraft has written it")
@@ -46,7 +45,7 @@ type segment struct {
 }
 
 func (s segment) fileName() string {
-	return fmt.Sprintf("%s.%013x.%x.%013x", s.chain, s.first, s.size, s.gone)
+	return fmt.Sprintf("%s.%x.%013x", s.id(), s.size, s.gone)
 }
 
 func parseSegmentName(name string) (s segment, ok bool) {
@@ -62,19 +61,17 @@ func parseSegmentName(name string) (s segment, ok bool) {
 	return s, s.first > 0 && s.fileName() == name
 }
 
+func (s segment) id() string { return fmt.Sprintf("%s.%013x", s.chain, s.first) }
+
 // marker differs from file to file, so a job whose value is a copy of another segment cannot pass for further jobs.
 func (s segment) marker() uint32 {
-	return crc32.ChecksumIEEE(fmt.Appendf(nil, "%s.%013x", s.chain, s.first))
+	return crc32.ChecksumIEEE([]byte(s.id()))
 }
 
-// record takes count positions of its chain, from first on.
 type record struct {
-	first uint64
-	count int
-	body  []byte
+	position uint64
+	body     []byte
 }
-
-func (r record) last() uint64 { return r.first + uint64(r.count) - 1 }
 
 func (s segment) encode(records []record) (payload []byte) {
 	marker := s.marker()
@@ -83,8 +80,7 @@ func (s segment) encode(records []record) (payload []byte) {
 		binary.BigEndian.PutUint32(head[:], marker)
 		head[versionAt] = version
 		binary.BigEndian.PutUint32(head[lengthAt:], uint32(len(r.body)))
-		binary.BigEndian.PutUint64(head[firstAt:], r.first)
-		binary.BigEndian.PutUint32(head[countAt:], uint32(r.count))
+		binary.BigEndian.PutUint64(head[positionAt:], r.position)
 		binary.BigEndian.PutUint32(head[sumAt:], crc32.Update(crc32.ChecksumIEEE(head[versionAt:]), crc32.IEEETable, r.body))
 		payload = append(append(payload, head[:]...), r.body...)
 	}
@@ -139,8 +135,8 @@ func (s segment) parse(file []byte) (c content, err error) {
 	}
 	c.records, err = findRecords(payload, binary.BigEndian.AppendUint32(nil, marker))
 	// After a torn write, the intact copy of an older record can lie behind a newer record.
-	slices.SortFunc(c.records, func(a, b record) int { return cmp.Compare(a.first, b.first) })
-	c.records = slices.CompactFunc(c.records, func(a, b record) bool { return a.first == b.first })
+	slices.SortFunc(c.records, func(a, b record) int { return cmp.Compare(a.position, b.position) })
+	c.records = slices.CompactFunc(c.records, func(a, b record) bool { return a.position == b.position })
 	return c, err
 }
 
@@ -173,6 +169,6 @@ func recordAt(payload []byte) (r record, isIntact bool) {
 		return record{}, false
 	}
 	whole := payload[:bodyAt+length]
-	r = record{first: binary.BigEndian.Uint64(whole[firstAt:]), count: int(binary.BigEndian.Uint32(whole[countAt:])), body: whole[bodyAt:]}
-	return r, r.count > 0 && binary.BigEndian.Uint32(whole[sumAt:]) == crc32.ChecksumIEEE(whole[versionAt:])
+	r = record{position: binary.BigEndian.Uint64(whole[positionAt:]), body: whole[bodyAt:]}
+	return r, binary.BigEndian.Uint32(whole[sumAt:]) == crc32.ChecksumIEEE(whole[versionAt:])
 }

@@ -42,7 +42,7 @@ func outboxFull(f *Facts) []found {
 	}
 	text := "The outbox of " + f.self() + " refuses jobs."
 	if full.Card {
-		return f.one(text, "The card had no room for a job of the queue "+full.Queue+". The outbox leaves a tenth of the card free.", format.Command("df -h %s", f.Device.DataDir))
+		return f.one(text, "The card had no room for a job of the queue "+full.Queue+". The outbox leaves a tenth of the card free, and some more for other queues.", format.Command("df -h %s", f.Device.DataDir))
 	}
 	return f.one(text, "It had no room for a job of the queue "+full.Queue+". Room returns when jobs are forwarded or dropped.", "edgeraft status")
 }
@@ -50,13 +50,13 @@ func outboxFull(f *Facts) []found {
 func outboxFailed(f *Facts) []found {
 	failure := f.Status.Outbox.Failure
 	return f.when(failure != "", "The outbox of "+f.self()+" cannot use its files.",
-		"It takes no jobs until the agent restarts, and the card may be failing. The error is: "+format.Printable(failure)+".", "sudo systemctl restart edgeraft")
+		"It takes no jobs until the agent restarts, and the card may be failing or full. The error is: "+format.Printable(failure)+".", "sudo systemctl restart edgeraft")
 }
 
 func outboxDamaged(f *Facts) []found {
 	path := f.Status.Outbox.Damaged
 	return f.when(path != "", "The outbox of "+f.self()+" was damaged, and may have lost jobs.",
 		"It forwards all jobs that lie outside the damaged bytes. The card may be failing. The note "+format.Printable(path)+
-			" names the queues, and holds no jobs. Read it, and remove it to end this finding.",
+			" says what was hit, and holds no jobs. Read it, and remove it to end this finding.",
 		format.Command("sudo rm %s", path))
 }
