@@ -145,8 +145,8 @@ func endAttempt(kind queue.Kind) handlerOf[*queueAPI] {
 	}
 }
 
-// finish commits a Done, unless it would remove jobs that it does not name. The check cannot be outdated by the commit,
-// because no job joins an attempt later.
+// finish commits a Done, unless it would remove jobs that it does not name, or that its worker has given up. The commit
+// cannot outdate the first check, because no job joins an attempt later.
 func (q *queueAPI) finish(ctx context.Context, req *request, c queue.Command) error {
 	j, isLast, _, err := q.findAttempt(ctx, req.name, c.ID, c.Receipt)
 	if err != nil {
@@ -156,6 +156,11 @@ func (q *queueAPI) finish(ctx context.Context, req *request, c queue.Command) er
 		if err := checkWholeBatch(c, q.Queues.Batch(j)); err != nil {
 			return err
 		}
+	}
+	// The worker has said that some job of the batch is not done, and nothing stored tells which.
+	c.Queue = req.name
+	if q.Queues.IsGivenUp(c) {
+		return jobLost(req.name, c.ID, "is in a batch that has been failed or returned, so its jobs come again one by one")
 	}
 	// As a batch of one, a command whose attempt has ended is removed only from the front, and so leaves no gap.
 	if j.Index != 0 {

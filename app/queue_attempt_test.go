@@ -2,6 +2,7 @@ package app
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -35,6 +36,17 @@ func TestDoneForAPartOfABatchIsRefused(t *testing.T) {
 		s.program.expect(doneCall(jobs[0])+upTo(jobs[2]), 200, "")
 	}
 	s.delivers()
+}
+
+func TestDoneForABatchAfterAFailureIsRefused(t *testing.T) {
+	for _, report := range []string{"fail", "return"} {
+		s := newSensor(t, lock.LevelBatches)
+		s.program.expect("POST /v1/queues/q/put/batch "+batchBody("a", "b", "c"), 200, committed)
+		jobs, _ := s.takeBatch()
+		s.program.expect(strings.Replace(doneCall(jobs[1]), "done", report, 1), 200, "")
+		s.program.expect(fmt.Sprint(doneCall(jobs[0]), "&last=", jobs[2].ID), 409, api.CodeJobLost)
+		s.delivers("a", "b", "c")
+	}
 }
 
 func TestLateDoneLeavesNoGapInASubscription(t *testing.T) {

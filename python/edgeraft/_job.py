@@ -63,12 +63,12 @@ class AsyncJob(TakenJob, AsyncTaken):
 class TakenBatch(Taken):
     def __init__(self, agent: Agent, consumer: Consumer, delivery: Attempt) -> None:
         self._jobs = [JobInfo(job) for job in delivery.jobs]
-        self._handed_out = 0  # The program has got this many jobs from its furthest iterator.
+        self._handed_out = 0  # The program has got this many jobs from its newest iterator, since an earlier pass may only have looked.
         super().__init__(agent, consumer, delivery)
 
     def __iter__(self) -> Iterator[JobInfo]:
         for count, job in enumerate(self._jobs, 1):
-            self._handed_out = max(self._handed_out, count)
+            self._handed_out = count
             yield job
 
     def __len__(self) -> int:
@@ -85,7 +85,7 @@ class TakenBatch(Taken):
 
 class Batch(TakenBatch, BlockingTaken):
     """Several jobs for one `with` block, whose end counts for all of them as for a `Job`. A failure counts against none of
-    several jobs, and each of them then comes in a batch of its own. A block that has not iterated to the last job fails, too."""
+    several jobs, and each of them then comes in a batch of its own. A block whose last loop stops early fails, too."""
 
 
 class AsyncBatch(TakenBatch, AsyncTaken):

@@ -133,6 +133,7 @@ class TestQueues(OwnAgentTest):
         seen = []
 
         def take_one(batch):
+            self.assertEqual(len(list(batch)), len(batch))
             seen.append(next(iter(batch)).value)
 
         async def main():
