@@ -61,7 +61,7 @@ type onceSkip struct {
 
 // explain returns the cause of a skip, and its description. device has started the last run.
 func (k onceSkip) explain(device string) (cause, text string) {
-	const doubt = "; the agent has started since then, so that may be longer ago than this device's clock shows"
+	const doubt = "; this agent did not see that run, so it may be longer ago than this device's clock shows"
 	switch {
 	case k.ranHere && k.witnessed:
 		return api.CauseRanHere, "it ran already, on this device"

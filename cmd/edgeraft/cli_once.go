@@ -30,6 +30,7 @@ var onceCommand = command{
 		retry := fs.Bool("retry", false, "the other devices wait for the end of the run; if its device dies, another one starts it again")
 		turns := fs.Bool("until-healthy", false, "every device runs it, one at a time and only while all others are alive")
 		return func(ctx context.Context, inv *invocation) error {
+			called := time.Now() // The next calls may wait for a quorum.
 			if *every == 0 && !*turns {
 				inv.note("warning: with --every 0, each device runs the command each time")
 			}
@@ -52,6 +53,7 @@ var onceCommand = command{
 				return inv.lockResult(runner.Turn(ctx, o))
 			}
 			o.Every = *every
+			o.Called = called
 			code, err := runner.Run(ctx, o)
 			if _, failed := errors.AsType[runner.StartError](err); failed {
 				return job.Fail(ctx, err)

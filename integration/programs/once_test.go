@@ -78,3 +78,25 @@ func TestOnceAfterAPowerCut(t *testing.T) {
 		t.Errorf("the run that is due printed %q", got)
 	}
 }
+
+func TestOnceCountsItsIntervalFromACallWithoutAQuorum(t *testing.T) {
+	t.Parallel()
+	const every = 8 * time.Second
+	c := harness.QuietCluster(t)
+	line := []string{"once", "--every", every.String(), "--retry", "report", "--", "echo", "ran"}
+	for _, a := range c.Agents[1:] {
+		a.Proc.Pause()
+	}
+	called := time.Now()
+	// The outage is longer than the tenth of the interval that a late run may cost.
+	time.AfterFunc(every/4, func() {
+		for _, a := range c.Agents[1:] {
+			a.Proc.Resume()
+		}
+	})
+	c.Agents[0].Must(line...)
+	<-time.After(every - time.Since(called)%every) // Cron calls again.
+	if got := c.Agents[0].Must(line...); got != "ran" {
+		t.Errorf("the run that is due printed %q", got)
+	}
+}

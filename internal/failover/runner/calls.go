@@ -151,7 +151,7 @@ func (o Options) pin(ctx context.Context, p lease.Pin) lease.Pinned {
 func (o Options) recordRun(took time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), recordTimeout)
 	defer cancel()
-	err := o.Agent.StartOnce(ctx, o.Name, untilNextRun(o.Every, time.Since(o.called)-took, took))
+	err := o.Agent.StartOnce(ctx, o.Name, untilNextRun(o.Every, time.Since(o.Called)-took, took))
 	if client.Code(err) == api.CodeRanLately { // the caller would take that code for a skipped run
 		return errors.New("the job has run, and a call without --retry has also started it meanwhile")
 	}
