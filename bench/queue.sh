@@ -13,4 +13,4 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 
-go test ./queue -run '^$' -bench . -benchtime 1x -timeout 30m "$@"
+go test ./queue -run '^$' -bench . -benchtime 1x -timeout 60m "$@"

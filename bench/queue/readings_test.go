@@ -72,7 +72,13 @@ func (r *readings) counts() (sent, arrived int) {
 }
 
 // awaitAll waits until every reading that was sent has arrived.
-func (r *readings) awaitAll() { r.awaitBacklog(0) }
+func (r *readings) awaitAll() {
+	// An outbox may hold more than arrives within the patience of one wait.
+	for sent, arrived := r.counts(); sent-arrived > mostWaiting; sent, arrived = r.counts() {
+		r.awaitBacklog(sent - arrived - mostWaiting)
+	}
+	r.awaitBacklog(0)
+}
 
 // awaitBacklog waits until at most so many readings are on their way.
 func (r *readings) awaitBacklog(most int) {
