@@ -45,6 +45,7 @@ func (c *chain) load(segments []segment) (content, error) {
 	if err := settle(c.folder.pathOf(newest)); err != nil {
 		return content{}, err
 	}
+	_ = c.folder.tag(newest, tagNewest) // A power cut may have lost the tag. No job depends on it.
 	found, err := c.read(newest, 0)
 	// Damage may have taken the newest jobs. Their positions are not used again if the name of a file has them.
 	c.last = max(newest.first, c.gone())

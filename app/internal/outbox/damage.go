@@ -74,7 +74,7 @@ func (f *folder) noteOnce(s segment, text string) error {
 	return f.tag(s, tagNoted)
 }
 
-// noteMissingFiles notes the loss of a chain's oldest or newest segment, and removes the tags that have no segment.
+// noteMissingFiles notes the loss of a chain's oldest or newest segment, and removes the tags that are outdated.
 func (f *folder) noteMissingFiles(chains map[string][]segment, entries []fs.DirEntry) (err error) {
 	for name, segments := range chains {
 		// The oldest segment that is needed always says where its chain begins.
@@ -89,10 +89,14 @@ func (f *folder) noteMissingFiles(chains map[string][]segment, entries []fs.DirE
 		}
 		first, _ := strconv.ParseUint(parts[2], 16, 64) // The pattern admits only numbers that fit.
 		segments := chains[parts[1]]
+		// A power cut can leave the tag on a segment that is no longer the newest.
+		if parts[3] == tagNewest {
+			segments = segments[max(len(segments)-1, 0):]
+		}
 		if slices.ContainsFunc(segments, func(s segment) bool { return s.first == first }) {
 			continue
 		}
-		if parts[3] == tagNewest && (len(segments) == 0 || segments[len(segments)-1].first < first) {
+		if parts[3] == tagNewest && (len(segments) == 0 || segments[0].first < first) {
 			if err := f.noteDamage(subjectOf(parts[1]) + ": the newest file is missing"); err != nil {
 				return err
 			}

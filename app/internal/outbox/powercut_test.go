@@ -107,6 +107,11 @@ func TestPowerCutAtEveryWrite(t *testing.T) {
 				t.Errorf("after a cut at %d (%v), job %d waits: %v, its key is known: %v, against %+v", at, mode, n, isWaiting, isKnown, want)
 			}
 		}
+		// What the cut has left must not pass for damage later, either.
+		must(t, b.Add(Put{Job: Job{Queue: "q", Command: make([]byte, maxSegmentBytes/4)}}))
+		_, err := b.Drop("q")
+		must(t, err)
+		b = openIn(t, filepath.Dir(b.folder.path))
 		// Only a card that turns a block into garbage has done damage.
 		if b.Damaged() != "" && mode != powercut.Garbage {
 			t.Errorf("a cut at %d (%v) counts as damage", at, mode)
