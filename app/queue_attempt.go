@@ -145,22 +145,22 @@ func endAttempt(kind queue.Kind) handlerOf[*queueAPI] {
 	}
 }
 
-// finish commits a Done, unless it would remove jobs that it does not name, or that its worker has given up. The commit
-// cannot outdate the first check, because no job joins an attempt later.
+// finish commits a Done. For a batch, the Done must name all of it, and come while it runs. If the worker's lock ends
+// between this check and the commit, the Done still removes only jobs that it names.
 func (q *queueAPI) finish(ctx context.Context, req *request, c queue.Command) error {
 	j, isLast, _, err := q.findAttempt(ctx, req.name, c.ID, c.Receipt)
 	if err != nil {
 		return err
 	}
-	if isLast && j.State == queue.Running {
-		if err := checkWholeBatch(c, q.Queues.Batch(j)); err != nil {
-			return err
-		}
-	}
-	// The worker has said that some job of the batch is not done, and nothing stored tells which.
 	c.Queue = req.name
-	if q.Queues.IsGivenUp(c) {
-		return jobLost(req.name, c.ID, "is in a batch that has been failed or returned, so its jobs come again one by one")
+	if isLast && j.State == queue.Running {
+		err = checkWholeBatch(c, q.Queues.Batch(j))
+	} else if q.Queues.HasJobsOf(c) {
+		// The worker may have ended the batch itself because one job has failed, and nothing stored tells which.
+		err = jobLost(req.name, c.ID, "is in a batch that has ended, so its jobs come again")
+	}
+	if err != nil {
+		return err
 	}
 	// As a batch of one, a command whose attempt has ended is removed only from the front, and so leaves no gap.
 	if j.Index != 0 {

@@ -42,9 +42,11 @@ func TestDoneForABatchAfterAFailureIsRefused(t *testing.T) {
 	for _, report := range []string{"fail", "return"} {
 		s := newSensor(t, lock.LevelBatches)
 		s.program.expect("POST /v1/queues/q/put/batch "+batchBody("a", "b", "c"), 200, committed)
-		jobs, _ := s.takeBatch()
-		s.program.expect(strings.Replace(doneCall(jobs[1]), "done", report, 1), 200, "")
-		s.program.expect(fmt.Sprint(doneCall(jobs[0]), "&last=", jobs[2].ID), 409, api.CodeJobLost)
+		jobs, release := s.takeBatch()
+		for _, call := range []string{strings.Replace(doneCall(jobs[1]), "done", report, 1), release} {
+			s.program.expect(call, 200, "")
+			s.program.expect(fmt.Sprint(doneCall(jobs[0]), "&last=", jobs[2].ID), 409, api.CodeJobLost)
+		}
 		s.delivers("a", "b", "c")
 	}
 }

@@ -90,7 +90,6 @@ func TestTakeOfABatch(t *testing.T) {
 	var taken api.Jobs
 	decode(t, s.program.call("POST", take[len("POST "):]+"&batch=3", "").body, &taken)
 	first := taken.Jobs[0]
-	s.program.expect(fmt.Sprint("POST /v1/locks/~w/release?token=", session.Token), 200, "")
 	s.program.expect(fmt.Sprintf("POST /v1/queues/q/done?id=%d&receipt=%d&last=%d", first.ID, first.Receipt, first.Last), 200, "")
 	s.delivers("c")
 }

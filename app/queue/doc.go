@@ -60,7 +60,7 @@
 //
 // One Put may store many jobs, and one Take may hand out many (batch.go). The jobs of a take share a receipt, and a
 // report on the first job counts for all. Done also names the last job, so that it finds the batch after the end of the
-// lock. The agent proposes no Done that names only a part of a running batch.
+// lock. The agent proposes no Done that names only a part of a running batch, or a batch that it knows to have ended.
 //
 // A batch that is not done counts against no job and no worker, and its jobs wait again without a pause. Only a job
 // that was never handed out joins a batch, so the next attempt at each of those jobs is a single one, to which the

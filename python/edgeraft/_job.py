@@ -63,13 +63,15 @@ class AsyncJob(TakenJob, AsyncTaken):
 class TakenBatch(Taken):
     def __init__(self, agent: Agent, consumer: Consumer, delivery: Attempt) -> None:
         self._jobs = [JobInfo(job) for job in delivery.jobs]
-        self._handed_out = 0  # The program has got this many jobs from its newest iterator, since an earlier pass may only have looked.
+        self._loops = 0
+        self._whole_loops = 0  # So many loops have got the last job.
         super().__init__(agent, consumer, delivery)
 
     def __iter__(self) -> Iterator[JobInfo]:
-        for count, job in enumerate(self._jobs, 1):
-            self._handed_out = count
-            yield job
+        self._loops += 1
+        yield from self._jobs[:-1]
+        self._whole_loops += 1
+        yield self._jobs[-1]
 
     def __len__(self) -> int:
         return len(self._jobs)
@@ -78,14 +80,14 @@ class TakenBatch(Taken):
         return f"<batch of {len(self)} from job {self._jobs[0].id} of {self._jobs[0].queue}>"
 
     def _unreached(self) -> str:
-        if self._handed_out == len(self):
+        if 0 < self._whole_loops == self._loops:
             return ""
-        return f"the with block has ended after {self._handed_out} of {len(self)} jobs; iterate over the whole batch"
+        return "the with block needs a loop over the batch, and each such loop must reach the last job; to look at a part, use list(batch)"
 
 
 class Batch(TakenBatch, BlockingTaken):
     """Several jobs for one `with` block, whose end counts for all of them as for a `Job`. A failure counts against none of
-    several jobs, and each of them then comes in a batch of its own. A block whose last loop stops early fails, too."""
+    several jobs, and each of them then comes in a batch of its own. A block fails, too, if a loop over the batch stops early."""
 
 
 class AsyncBatch(TakenBatch, AsyncTaken):

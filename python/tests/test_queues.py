@@ -133,8 +133,8 @@ class TestQueues(OwnAgentTest):
         seen = []
 
         def take_one(batch):
-            self.assertEqual(len(list(batch)), len(batch))
             seen.append(next(iter(batch)).value)
+            self.assertEqual(len(list(batch)), len(batch))
 
         async def main():
             async with await self.aer.queue(self.name, ttl=FOREVER).batches(10).get(PATIENCE) as batch:
