@@ -64,14 +64,13 @@ class TakenBatch(Taken):
     def __init__(self, agent: Agent, consumer: Consumer, delivery: Attempt) -> None:
         self._jobs = [JobInfo(job) for job in delivery.jobs]
         self._loops = 0
-        self._whole_loops = 0  # So many loops have got the last job.
+        self._whole_loops = 0  # So many loops have asked for a job after the last one, and so have not skipped that one.
         super().__init__(agent, consumer, delivery)
 
     def __iter__(self) -> Iterator[JobInfo]:
         self._loops += 1
-        yield from self._jobs[:-1]
+        yield from self._jobs
         self._whole_loops += 1
-        yield self._jobs[-1]
 
     def __len__(self) -> int:
         return len(self._jobs)
@@ -82,7 +81,7 @@ class TakenBatch(Taken):
     def _unreached(self) -> str:
         if 0 < self._whole_loops == self._loops:
             return ""
-        return "the with block needs a loop over the batch, and each such loop must reach the last job; to look at a part, use list(batch)"
+        return "the with block needs a loop over the batch, and each such loop must run to its end; to look at a part, use list(batch)"
 
 
 class Batch(TakenBatch, BlockingTaken):

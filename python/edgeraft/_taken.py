@@ -1,7 +1,7 @@
 """The `with` block of a job or a batch. The way in which the block ends decides what the worker reports:
 
 - A normal end reports done. If the program has seen `lost`, the work has probably stopped early, so the job goes back, or fails
-  if it is overdue. If the program has not got all jobs of a batch, the batch fails.
+  if it is overdue. If a loop over a batch has stopped early, or there was none, the batch fails.
 - An Exception, or SystemExit with an error, reports a failure.
 - KeyboardInterrupt, SystemExit without an error, and a cancellation give the job back.
 
@@ -51,7 +51,7 @@ class Taken:
         return TimeoutError(f"{self._attempt.name} was stopped after max_time={self._attempt.limits.max_time}")
 
     def _unreached(self) -> str:
-        """Returns the reason of a failure if the program has not got all jobs."""
+        """Returns the reason of a failure if the program may have skipped jobs."""
         return ""
 
     async def _exit(self, error: BaseException | None) -> None:

@@ -148,10 +148,17 @@ class TestQueues(OwnAgentTest):
             self.assertEqual(self.states(), ["waiting"] * 4)
             for _ in range(2):
                 with worker.get(PATIENCE) as batch:
-                    take_one(batch)
+                    seen.extend(job.value for job in batch)
         with self.assertLogs("edgeraft", "WARNING"):
             asyncio.run(main())
         self.assertEqual((seen, self.states()), ([1, 1, 2, 3], ["waiting"] * 2))
+
+    def test_a_break_at_the_last_job_fails_it(self):
+        self.queue.put("skipped", attempts=1)
+        with self.queue.batches(10) as worker, self.assertLogs("edgeraft", "WARNING"), worker.get(PATIENCE) as batch:
+            for _ in batch:
+                break
+        self.assertEqual(self.states(), ["failed"])
 
     def test_failure_retry_and_drop(self):
         id = self.queue.put("x", attempts=1)
