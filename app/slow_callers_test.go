@@ -229,7 +229,7 @@ func TestSlowCallersOnTheRouteTable(t *testing.T) {
 		"/v1/events":              {"from=1"},
 		"/v1/propose/room":        {"commands=1"},
 		"/v1/queues/x/take":       {"lock=held&token=" + token},
-		"GET /v1/queues/x/outbox": {fmt.Sprint("after=", unreadable[0].Number)},
+		"GET /v1/queues/x/outbox": {fmt.Sprint("after=", unreadable[0].Position)},
 		"/v1/locks/x/acquire":     {"wait=0s"},
 	}
 	routes := routesOnX()
