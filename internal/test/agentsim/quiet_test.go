@@ -192,13 +192,16 @@ func (d *device) staleKeys(prefix string) (keys map[string]version, applied uint
 	return keys, list.Applied, nil
 }
 
+// fullSubscriptionEvery says which seeds fill a subscription. They are few, because the large state takes seconds.
+const fullSubscriptionEvery = 6
+
 // converge ends all faults, and demands that all devices become members with the same state.
 func (w *world) converge() {
 	w.note("THE FAULTS END")
 	w.repairAll()
 	w.await("all devices are members", 2*w.recoveryTime(), func() error { return w.operator.gather(w.all) })
 	w.subscribeAll()
-	if w.seed%enoughSeeds == 1 { // the large state takes seconds
+	if w.seed%fullSubscriptionEvery == 1 {
 		w.holdProducerBack()
 		w.drainJobs()
 	}

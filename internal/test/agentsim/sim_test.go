@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -15,15 +16,19 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the first seed")
-	seeds     = flag.Uint64("seeds", enoughSeeds, "the number of seeds")
+	seeds     = flag.Uint64("seeds", defaultSeeds, "the number of seeds")
 	showAll   = flag.Bool("history", false, "also print the history of a seed that passes")
 )
 
 const (
 	rounds         = 4
 	faultsPerRound = 12
-	// enoughSeeds is the number of seeds that meet all that is expected.
-	enoughSeeds = 6
+	// defaultSeeds covers each kind of seed that newSubscribers knows. A run of fewer seeds need not count all that is
+	// expected.
+	defaultSeeds = 3
+	// maxFurtherSeeds bounds the search for an expected count. A third of the seeds have the rarest one, so chance
+	// alone fails less than one run in a million.
+	maxFurtherSeeds = 35
 )
 
 // expected has counts without which a run would pass for the wrong reason.
@@ -38,10 +43,30 @@ var expected = []string{
 
 func TestWholeAgents(t *testing.T) {
 	testenv.Slow(t)
-	var mu sync.Mutex
 	total := counts{}
+	played := *seeds
+	runSeeds(t, *firstSeed, played, total)
+	if *seeds >= defaultSeeds {
+		// The order of goroutines is free, so no fixed set of seeds is sure to meet a rare event.
+		for ; len(uncounted(total)) > 0 && !t.Failed() && played < *seeds+maxFurtherSeeds; played++ {
+			runSeeds(t, *firstSeed+played, 1, total)
+		}
+		if names := uncounted(total); len(names) > 0 {
+			t.Errorf("no seed has counted %q", names)
+		}
+	}
+	t.Logf("%d seeds:\n%v", played, total)
+}
+
+func uncounted(total counts) []string {
+	return slices.DeleteFunc(slices.Clone(expected), func(name string) bool { return total[name] > 0 })
+}
+
+// runSeeds plays n seeds in parallel, and adds their counts to total.
+func runSeeds(t *testing.T, first, n uint64, total counts) {
+	var mu sync.Mutex
 	t.Run("seed", func(t *testing.T) {
-		for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		for seed := first; seed < first+n; seed++ {
 			t.Run(fmt.Sprint(seed), func(t *testing.T) {
 				t.Parallel()
 				counted := runSeed(t, seed)
@@ -53,12 +78,6 @@ func TestWholeAgents(t *testing.T) {
 			})
 		}
 	})
-	t.Logf("%d seeds:\n%v", *seeds, total)
-	for _, name := range expected {
-		if total[name] == 0 && *seeds >= enoughSeeds {
-			t.Errorf("no seed has counted %q", name)
-		}
-	}
 }
 
 func runSeed(t *testing.T, seed uint64) counts {
