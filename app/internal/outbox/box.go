@@ -229,15 +229,16 @@ func (b *Box) Read(queue string, after uint64, maxJobs, maxBytes int) (jobs []Jo
 			}
 			maxJobs -= j.count()
 			maxBytes -= len(j.Command)
-			if min(maxJobs, maxBytes) < 0 && len(jobs) > 0 {
+			if exceedsLimit := maxJobs < 0 || maxBytes < 0; exceedsLimit && len(jobs) > 0 {
 				return jobs, true, nil
 			}
 			jobs = append(jobs, j)
 		}
 		position = end
 	}
-	// All waiting jobs are damaged or torn, so no call of Forwarded will empty the backlog.
-	if len(jobs) == 0 && after <= bl.goneUpTo && bl.Jobs() > 0 {
+	readFromFront := after <= bl.goneUpTo
+	if allUnreadable := readFromFront && len(jobs) == 0 && bl.Jobs() > 0; allUnreadable {
+		// No call of Forwarded would ever empty this backlog.
 		b.removeUpTo(bl, bl.last)
 	}
 	return jobs, false, nil

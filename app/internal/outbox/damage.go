@@ -87,23 +87,48 @@ func (f *folder) noteMissingFiles(chains map[string][]segment, entries []fs.DirE
 		if parts == nil {
 			continue
 		}
+		chain := parts[1]
 		first, _ := strconv.ParseUint(parts[2], 16, 64) // The pattern admits only numbers that fit.
-		segments := chains[parts[1]]
-		// A power cut can leave the tag on a segment that is no longer the newest.
-		if parts[3] == tagNewest {
-			segments = segments[max(len(segments)-1, 0):]
-		}
-		if slices.ContainsFunc(segments, func(s segment) bool { return s.first == first }) {
+		switch judgeTag(parts[3], first, chains[chain]) {
+		case tagHolds:
 			continue
-		}
-		if parts[3] == tagNewest && (len(segments) == 0 || segments[0].first < first) {
-			if err := f.noteDamage(subjectOf(parts[1]) + ": the newest file is missing"); err != nil {
+		case tagShowsLoss:
+			if err := f.noteDamage(subjectOf(chain) + ": the newest file is missing"); err != nil {
 				return err
 			}
 		}
 		err = errors.Join(err, os.Remove(filepath.Join(f.path, entry.Name())))
 	}
 	return err
+}
+
+// tagVerdict is what a tag means beside the segments that are on the card.
+type tagVerdict int
+
+const (
+	tagHolds tagVerdict = iota
+	tagOutdated
+	tagShowsLoss
+)
+
+// judgeTag judges a tag of the segment that begins at first. The segments of its chain are given oldest first.
+func judgeTag(tag string, first uint64, segments []segment) tagVerdict {
+	if tag == tagNoted {
+		if slices.ContainsFunc(segments, func(s segment) bool { return s.first == first }) {
+			return tagHolds
+		}
+		return tagOutdated
+	}
+	if len(segments) == 0 {
+		return tagShowsLoss
+	}
+	switch newest := segments[len(segments)-1].first; {
+	case newest < first:
+		return tagShowsLoss
+	case newest > first:
+		return tagOutdated // A power cut can leave the tag on an earlier segment.
+	}
+	return tagHolds
 }
 
 // noteDamage adds a line to the note, whose existence is the finding. On a full card an empty note has to do.
