@@ -26,6 +26,7 @@ single_threaded=(./raft ./raft/wire ./raft/rafttest ./app/envelope ./internal/te
 # In these packages only the long tests run without it. The slowest is first, so that it does not run alone at the end.
 mixed=(./internal/test/agentsim ./app ./app/internal/fair ./app/queue ./boltlog ./app/kv ./internal/monitor/health ./internal/test/powercut ./internal/failover/data/replica ./internal/failover/data/replica/stream)
 mixed+=(./app/internal/outbox ./comms ./raft/server ./internal/monitor/alarm ./internal/failover/data/replica/store ./internal/failover/data/saved/packstore)
+mixed+=(./internal/agent ./internal/monitor/history)
 long_tests='AgainstAModel|SnapshotRoundTrip|FlippedBits|RandomPages|RandomSaves|Every(Operation|Call)Fails|DiskFullIsAMode'
 long_tests+='|Inspect(AgreesWithOpen|While|Damage)|WeeksWithoutAWrongAlarm|SlowCallersOnTheRouteTable'
 long_tests+='|ProposalsInFlightLeaveTheReserve|OnlyBadJobsAreSetAside'
@@ -39,7 +40,14 @@ slow_races='MistakeBeyondTheFreeSpace|FolderThatTheProgramHasEmptied|FirstCopyIs
 slow_races+='|StatesOutlastEachOther|ASnapshotStarvesNobody|LostPacketCosts|WholeAgents|AlarmHistories'
 slow_races+='|ALinkBreaks|FlowFillsALink|RandomWritesSeldomWait|NoCommandIsLostToAnOverlay|ThreeCutAtOnce|KilledWhileStarting'
 slow_races+='|GapIsMadeUp|CommitIndexCostsOneWrite|SmallUserFindsRoom|InterruptedChoice|^TestChangeOf(Stopped|Suspended)'
+slow_races+='|GibberishChangesNo|CursorsSeeOneMoment|IndexFollowsFromTheKeys|SessionsLeaveRoomForLocks|RandomTimelines'
+slow_races+='|ScenesOfFormat2|BorrowedFileFollowsARename|^TestCampaign$|^TestControl|RescueKilled|UpgradeSurvivesPowerCuts'
 long_tests+="|$slow_races"
+
+# Only the full run has these tests of real processes. Each keeps a core busy for long, and a simulation or a smaller
+# test has the same subject.
+long_integration='^TestQueueThroughPowerCuts$/Mosquitto|^TestBankExample$/Mosquitto|^TestBankOnTheWeb$|^TestPython(Client|Queues)$/of_this_machine'
+long_integration+='|^TestWhyNamesTheCause$|^TestSavedStatesSurviveFailovers$|^TestRemovedPhotosComeBack$'
 
 # This is the one test of integration/systemd that every change needs.
 short_failover='^TestUnitAndProjectFailOverWithTheirData$'
@@ -70,12 +78,13 @@ step_format() {
 # of the long tests mostly take turns, which is cheaper on one thread.
 step_models() {
 	local status=0
-	GOGC=400 go_test -skip '^TestPlanted$' "${single_threaded[@]}" || status=1
+	GOGC=400 go_test -skip '^Test(Planted|Calm)$' "${single_threaded[@]}" || status=1
 	GOGC=400 go_test -cpu 1 -run "$long_tests" "${mixed[@]}" || status=1
 	return "$status"
 }
 
 step_planted() { GOGC=400 go_test_only '^TestPlanted$' ./raft/rafttest; }
+step_calm() { GOGC=400 go_test_only '^TestCalm$' ./raft/rafttest; }
 
 step_race() {
 	local packages status=0
@@ -91,18 +100,16 @@ step_race() {
 step_race_slow() { go_test_race -timeout 90m -run "$slow_races" "${mixed[@]}"; }
 
 # Tests of real processes mostly wait, so more of them run at a time than there are cores.
-# The arguments are for the tests of programs.
-step_integration_all() {
+# integration SKIP ARGUMENT... leaves out the tests that match SKIP. The arguments are for the tests of programs.
+integration() {
 	local status=0
-	go_test -p 1 -parallel 8 ./integration/agent ./integration/failover || status=1
-	go_test -parallel 8 ./integration/programs "$@" || status=1
+	go_test -skip "$1" -p 1 -parallel 8 ./integration/agent ./integration/failover || status=1
+	go_test -skip "$1" -parallel 8 ./integration/programs "${@:2}" || status=1
 	return "$status"
 }
 
-# This step leaves out the repetitions that keep a core busy for half a minute or more.
-step_integration() {
-	step_integration_all -skip '^TestQueueThroughPowerCuts$/Mosquitto|^TestBankOnTheWeb$|^TestPython(Client|Queues)$/of_this_machine' -program-seeds 3 -readings 30000
-}
+step_integration() { integration "$long_integration" -program-seeds 2 -readings 30000; }
+step_integration_all() { integration ''; }
 
 # scripts/campaign.sh runs every fuzz test for longer.
 step_fuzz() { go_test ./app/internal/outbox -run '^$' -fuzz '^FuzzSegment$' -fuzztime 20s -fuzzminimizetime 10x; }
@@ -230,13 +237,14 @@ at_low_priority() {
 	steps "$@"
 }
 
-checking() { at_low_priority format vet lint api planted; }
+checking() { at_low_priority format vet lint api; }
 simulating() { at_low_priority models; }
 packages() { steps race embed; }
-first_steps() { steps failover demo short; }
+first_steps() { steps failover demo; }
+all_first_steps() { steps failover demo short; }
 devices() { steps integration; }
 all_devices() { steps integration_all; }
-building() { at_low_priority release race_slow fuzz; }
+building() { at_low_priority release race_slow fuzz planted calm; }
 services() { steps systemd arm guest_image; }
 other_systems() { steps habits 32bit bench; }
 
@@ -247,7 +255,7 @@ case "$*" in
 	;;
 full)
 	step deps
-	side_by_side checking simulating packages first_steps all_devices building
+	side_by_side checking simulating packages all_first_steps all_devices building
 	side_by_side services other_systems
 	step guest
 	;;
