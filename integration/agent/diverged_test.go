@@ -1,13 +1,16 @@
 package agent
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/edgeraft/edgeraft/integration/harness"
+	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 // The card of a follower loses a write after its flush, and the leader is off during the next election.
@@ -40,12 +43,20 @@ func TestAMemberWithAChangeThatTheClusterHasLost(t *testing.T) {
 	if found := a.AwaitFinding("diverged"); !strings.Contains(found.Next, "join --as-new") {
 		t.Errorf("the advice is %q", found.Next)
 	}
+	// Until they hear of the restarted agent, the others rightly call it silent.
 	for _, member := range c.Agents {
-		for _, found := range member.MustStatus().Findings {
-			if found.Device == a.Name() && found.Code != "diverged" {
-				t.Errorf("a second diagnosis on %s: %+v", member, found)
+		lab.Eventually(t, member.Name()+" has one diagnosis", time.Minute*harness.Slowness, func() error {
+			var codes []string
+			for _, found := range member.MustStatus().Findings {
+				if found.Device == a.Name() {
+					codes = append(codes, found.Code)
+				}
 			}
-		}
+			if !slices.Equal(codes, []string{"diverged"}) {
+				return fmt.Errorf("the findings about %s are %v", a.Name(), codes)
+			}
+			return nil
+		})
 	}
 	a.Expect(1, "the cluster has lost", "get", "--stale", "door")
 	a.Must("join", "--as-new", "--yes")
