@@ -33,7 +33,7 @@ from objects import (
     until,
 )
 
-STATE_BYTES = (100, 60_000, 100_000, 250_000, 1 << 20)
+STATE_BYTES = (1000, 100_000, 1_000_000, 3_000_000)
 ACCOUNT_BYTES = 25
 PROGRAMS = 8
 THREADS = 16

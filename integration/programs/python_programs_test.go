@@ -79,7 +79,7 @@ func TestPythonOutcomes(t *testing.T) {
 		"EDGERAFT_TEST_LAST_MODULE=" + lab.ReleaseModule(t, lab.LastRelease),
 	}
 	tests := lab.New(t, 1).Start(1, lab.Command{Name: "Python", Env: env,
-		Args: []string{"python3", "-B", "-m", "unittest", "test_ledger", "test_simulation", "test_earlier"}})
+		Args: []string{"python3", "-B", "-m", "unittest", "test_ledger", "test_simulation", "test_lazy_imports", "test_earlier"}})
 	if err := tests.Wait(15 * time.Minute); err != nil {
 		t.Errorf("%v\n%s", err, tests.Log())
 	}

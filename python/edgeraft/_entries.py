@@ -5,19 +5,17 @@ depends on the program's classes or on the limits of its interpreter.
 
 - REQUEST asks the running programs to store a checkpoint. Modules up to release 0.7 append it.
 - An entry that begins with OUTCOMES lists outcomes. Malformed outcomes are skipped.
-- An end marker begins in the same way. It names a program that has ended, and has returned no result of its open calls.
 - An entry that begins with PART is a piece of a long list of outcomes, after compression with zlib. Its head is `edgeraft-part
   LAST NAME PLACE/TOTAL` and a space.
 - An entry that begins with SEAL has a state checksum, and changes nothing. Modules up to release 0.7 append it; see `_seals`.
 - Any other entry is a step. A step that is no call changes nothing, except that its outcome may store new attributes.
 
-A call is `{"call":"deposit","args":["ann",5],"kwargs":{}}`. A program adds the fields `id` and `settles` to its own calls. A call
-may also carry its own outcome in the field `outcome`, without `first` and `steps`. The `id` has the name of the sender, a dot and
-a number.
+A call is `{"call":"deposit","args":["ann",5],"kwargs":{}}`. A program adds the fields `id`, `settles` and `atomic` to its own
+calls. A call may also carry its own outcome in the field `outcome`, without `first` and `steps`. The `id` has the name of the
+sender, a dot and a number. Modules up to release 0.7 do not write `atomic`.
 
-A list of outcomes is in the field `outcomes`, and `Outcome` has the fields of each. An end marker has the sender's name in the
-field `ended`. In the head of a piece, LAST is the number of the last step, NAME has 16 hexadecimal digits, and PLACE counts
-from 1.
+A list of outcomes is in the field `outcomes`, and `Outcome` has the fields of each. In the head of a piece, LAST is the number
+of the last step, NAME has 16 hexadecimal digits, and PLACE counts from 1.
 """
 from __future__ import annotations
 
@@ -36,7 +34,6 @@ REQUEST = b'{"edgeraft":"checkpoint"}'
 SEAL = b'{"edgeraft":"seal",'
 LOAD = b'{"edgeraft":"load"}'  # The outcome of this step stores what the sender's code adds to a state that it loads.
 OUTCOMES = b'{"edgeraft":"outcome",'
-END_MARKER = OUTCOMES + b'"ended":'
 PART = b"edgeraft-part "
 PART_HEAD = re.compile(rb"edgeraft-part ([0-9]{1,20}) ([0-9a-f]{16}) ([0-9]{1,9})/([0-9]{1,9}) ")
 PART_HEAD_BYTES = 72  # This is the length of the longest head that PART_HEAD matches.
@@ -52,7 +49,7 @@ class Settles(IntEnum):
 
     ANYONE = 0  # The step has no sender that adds outcomes, as with curl.
     SENDER = 1  # The sender returns the result only after the outcome counts.
-    SENDER_LATER = 2  # The sender may have returned the result before the outcome.
+    SENDER_LATER = 2  # The sender, a module of release 0.6 or 0.7, may have returned the result before the outcome.
 
 
 class Outcome(NamedTuple):
@@ -89,11 +86,13 @@ class Step:
         self.name = str(fields.get("call", "")).removesuffix(NEEDS_TYPES)  # The name of the method is "" if the step is no call.
         self.sender = str(fields.get("id", ""))  # A sender is the name of a program, a dot, and a number.
         self.settles = next((who for who in Settles if who == fields.get("settles")), Settles.ANYONE)
+        self._is_atomic = not self.sender or fields.get("atomic") is True
         # The ledger keeps here the outcomes that begin with this step and are not judged yet, in the order of the log.
         self.outcomes: list[Outcome] = []
         self.parts: dict[bytes, dict[int, bytes]] = {}  # The ledger collects here the pieces of outcomes that end with this step.
         self.is_offered = False  # The ledger sets this flag when a later entry has an outcome that includes this step.
         self.is_replay = False  # The view sets this flag if the step was committed before this program had caught up.
+        self.is_accepted = False  # The view sets this flag if a person accepts whatever this program makes of the step.
         self.arrived = 0.0  # The view sets the time of arrival, by this program's clock.
         if isinstance(fields.get("outcome"), dict):
             own = _outcome({**fields["outcome"], "first": number, "steps": steps_sum([self])})
@@ -102,6 +101,11 @@ class Step:
     @property
     def program(self) -> str:
         return self.sender.partition(".")[0]
+
+    @property
+    def can_be_undone(self) -> bool:
+        """Whether the step is undone if it fails. An earlier module has kept such changes, and its callers may have seen them."""
+        return (self._is_atomic or self.is_accepted) and not self.switches_to
 
 
 def is_step(data: bytes) -> bool:
@@ -141,11 +145,6 @@ def parse_outcomes(entry: bytes) -> list[Outcome]:
     """Returns the well-formed outcomes in an entry."""
     listed = _fields(entry).get("outcomes")
     return [outcome for outcome in map(_outcome, listed) if outcome] if isinstance(listed, list) else []
-
-
-def parse_end_marker(entry: bytes) -> str:
-    """Returns the name of the program in an end marker, or "" for any other entry."""
-    return str(_fields(entry).get("ended", "")) if entry.startswith(END_MARKER) else ""
 
 
 def parse_part(entry: bytes) -> Part | None:

@@ -4,11 +4,12 @@ The state is the object's attributes, except for those that __init__ sets to a v
 anywhere else is refused, because no checkpoint would have that state. An attribute that a stored state lacks gets its value from
 __init__, once the program's newest version is in force.
 
-An exception of a command is its result, and the changes before the exception stay. No I/O happens here.
+An exception of a command is its result. No I/O happens here.
 """
 from __future__ import annotations
 
 import contextlib
+import copy
 import inspect
 import logging
 import threading
@@ -16,7 +17,7 @@ import weakref
 from collections import deque
 from collections.abc import Iterable, Iterator
 from functools import cached_property
-from typing import Any
+from typing import Any, Callable
 
 from ._blocks import Blocks
 from ._classes import Classes
@@ -31,18 +32,14 @@ from ._commands import (
     replicated,
 )
 from ._entries import Step
-from ._footprint import Footprint, footprint_of
 from ._interrupts import EndingChildren
 from ._item import Error, StateError
-from ._ledger import MAX_STATE_BYTES, State
-from ._meaning import comparable_form, differing, has_cache_name, put_back
-from ._results import Result, detached
-from ._source import Source
+from ._ledger import MAX_STATE_BYTES
+from ._meaning import differing, put_back
+from ._results import Result, detach_error, detached
 
 # An attribute that __init__ gives such a value belongs to this process, and is not stored.
 LOCAL_TYPES = (type(threading.Lock()), type(threading.RLock()), threading.Condition, threading.Event, logging.Logger)
-
-_known_footprints: weakref.WeakKeyDictionary[type, dict[str, Footprint]] = weakref.WeakKeyDictionary()
 
 
 class Lacking(Exception):
@@ -50,7 +47,7 @@ class Lacking(Exception):
 
 
 class Machine:
-    """Runs steps on the program's object or on copies of it.
+    """Runs steps on the program's object, or on a twin of it.
 
     The machine holds only a weak reference to the object, so that the replica closes when the program drops the object.
     """
@@ -62,17 +59,14 @@ class Machine:
         self.commands = {name: m for name, m in members.items() if isinstance(m, Command)}
         self._upgrades = sorted((m for m in members.values() if isinstance(m, Upgrade)), key=lambda u: u.version)
         self.newest = max([*(v for c in self.commands.values() for v in c.methods), *(u.version for u in self._upgrades)])
-        if self.kind not in _known_footprints:
-            sources: dict[str, Source] = {}
-            _known_footprints[self.kind] = {name: footprint_of(self.kind, member, self.newest, sources) for name, member in members.items()}
-        self.footprints = _known_footprints[self.kind]
-        self._target = weakref.ref(target)
+        self._target: Callable[[], object] = weakref.ref(target)
+        self.is_running = False  # This flag is set while a command or a read runs the program's code.
         self.version = 0  # This is the version of the state that the object has. `Runner.align` and a switch set it.
         self._local = {name: value for name, value in vars(target).items() if isinstance(value, LOCAL_TYPES)}
         self._attributes = vars(target).keys() - self._local.keys()
         self.codec = Codec(Classes(self.kind, types, vars(target)))
         self._blocks = Blocks(self.codec)
-        self.first = self.encode(target)  # This is the encoded state after __init__.
+        self.first = self.encode()  # This is the encoded state after __init__.
         replicated.add(id(target))
         weakref.finalize(target, replicated.discard, id(target))
 
@@ -83,50 +77,33 @@ class Machine:
             raise Error("closed", "this replicated object was dropped")
         return target
 
-    def is_cache(self, attribute: str) -> bool:
-        """Returns whether an attribute has the name of a cache, and commands at most empty it."""
-        return has_cache_name(attribute) and not self.is_used(attribute)
+    def twin(self) -> Machine:
+        """Returns a machine with a new object of the class, which has no state yet. Its __init__ does not run."""
+        target = object.__new__(self.kind)
+        twin = copy.copy(self)
+        twin._target = lambda: target
+        twin._blocks = Blocks(self.codec)
+        return twin
 
-    def is_cache_of(self, attribute: str, read: str) -> bool:
-        """Returns whether an attribute is a cache of one read.
+    @contextlib.contextmanager
+    def running(self) -> Iterator[None]:
+        self.is_running = True
+        try:
+            yield
+        finally:
+            self.is_running = False
 
-        Unlike in `is_cache`, commands may look for the keys that they remove, and may fill the attribute with the read's own
-        code.
-        """
-        fills = {fill for fill in self.footprints[read].fills if fill[0] == attribute} if read in self.footprints else set()
+    def state(self) -> dict[str, Any]:
+        return {name: value for name, value in vars(self.target).items() if name not in self._local}
 
-        def leaves_it_a_cache(command: str) -> bool:
-            footprint = self.footprints[command]
-            if attribute in self.filled_by(command):
-                return bool(fills) and fills <= footprint.fills
-            return attribute in footprint.writes or attribute not in (footprint.uses or ())
-
-        return has_cache_name(attribute) and all(map(leaves_it_a_cache, self.commands))
-
-    def filled_by(self, name: str) -> set[str]:
-        return {attribute for attribute, _ in self.footprints[name].fills} if name in self.footprints else set()
-
-    def is_used(self, attribute: str) -> bool:
-        """Returns whether a command may do more with an attribute than to empty it."""
-        return any(uses is None or attribute in uses for uses in (self.footprints[name].uses for name in self.commands))
-
-    def is_filled_apart(self, attribute: str, read: str) -> bool:
-        """Returns whether a command fills an attribute with other code than a read does."""
-        shared = self.footprints[read].fills if read in self.footprints else frozenset()
-        return any(filled == attribute for name in self.commands for filled, _ in self.footprints[name].fills - shared)
-
-    def state(self, target: object) -> dict[str, Any]:
-        return {name: value for name, value in vars(target).items() if name not in self._local}
-
-    def encode(self, target: object) -> bytes:
-        """Returns the bytes of a state. Raises StateError if a device that loads them would get another state."""
-        state = self.state(target)
-        is_own = target is self._target()
+    def encode(self) -> bytes:
+        """Returns the bytes of the state. Raises StateError if a device that loads them would get another state."""
+        state = self.state()
         try:
             # A load would bring a deleted attribute back with its first value.
-            if is_own and self.version in (0, self.newest) and not self._attributes <= state.keys():
+            if self.version in (0, self.newest) and not self._attributes <= state.keys():
                 raise TypeError("an attribute of __init__ was deleted; set it to None")
-            data = self._blocks.encode(state) if is_own else self.codec.encode_state(state)
+            data = self._blocks.encode(state)
         except TypeError as error:
             raise StateError("state_not_json", f"the state of {self.kind.__name__} cannot be stored: {error}") from None
         if len(data) > MAX_STATE_BYTES:
@@ -142,12 +119,12 @@ class Machine:
     def matches(self, data: bytes) -> bool:
         """Returns whether the object still has the encoding `data`."""
         with contextlib.suppress(StateError):
-            return self.encode(self.target) == data
+            return self.encode() == data
         return False
 
     def changes(self, data: bytes) -> list[str]:
         """Returns the attributes in which the object differs from an encoded state."""
-        return differing(comparable_form(self.codec, self.decode(data)), comparable_form(self.codec, self.state(self.target)))
+        return differing(self.codec, self.decode(data), self.state())
 
     def put_back(self, data: bytes) -> None:
         """Gives the object a state. Existing values are changed in place where possible, because the program may refer to them."""
@@ -157,29 +134,22 @@ class Machine:
         if not self.matches(data):
             vars(target).clear()
             vars(target).update(self.decode(data), **self._local)
-        self._add_new_attributes(target, self.version)
-
-    def copy(self, state: State) -> object:
-        """Returns a new object of the class with the given state. Its __init__ does not run."""
-        twin = object.__new__(self.kind)
-        vars(twin).update(self.decode(state.text.data if state.version else self.first), **self._local)
-        self._add_new_attributes(twin, state.version)
-        return twin
+        self._add_new_attributes()
 
     def need(self, version: int) -> None:
         """Raises wrong_version if this program lacks a version."""
         if version > self.newest:
             raise Error("wrong_version", f"version {version} is in force, and this program has version {self.newest}; run the newer program")
 
-    def run(self, target: object, step: Step) -> Result:
-        """Runs a step on an object. Raises Lacking before any change, and NeedsTime if an uncommitted step asks for its time."""
+    def run(self, step: Step) -> Result:
+        """Runs a step. Raises Lacking before any change, and NeedsTime if an uncommitted step asks for its time."""
         if step.switches_to:
-            self._switch(target, step)
+            self._switch(step)
         elif call := parse_call(step.data):
-            return self._call(target, step, call)
+            return self._call(step, call)
         return Result(None)
 
-    def _switch(self, target: object, step: Step) -> None:
+    def _switch(self, step: Step) -> None:
         """Runs the upgrade methods for a switch of the version."""
         if step.switches_to > self.newest:
             raise Lacking(f"step {step.number} switches to version {step.switches_to}, which this program lacks")
@@ -187,15 +157,18 @@ class Machine:
             # A new object, at version 0, has the state of its own __init__ and needs no conversion.
             if 0 < step.version < upgrade.version <= step.switches_to:
                 try:
-                    with _applying(upgrade.version, step.time_ms), EndingChildren():
-                        upgrade.method(target)
+                    with _applying(upgrade.version, step.time_ms), self.running(), EndingChildren():
+                        upgrade.method(self.target)
                 except Exception as error:
                     raise Error("upgrade_failed", f"{upgrade.method.__name__} raised {error!r}; correct it, and start again") from error
-        if target is self._target():
-            self.version = step.switches_to
-        self._add_new_attributes(target, step.switches_to)
+        self.version = step.switches_to
+        self._add_new_attributes()
+        try:
+            self.encode()
+        except StateError as error:
+            raise Error("upgrade_failed", f"in version {self.version}, {error.message}; correct the upgrade, and start again") from None
 
-    def _call(self, target: object, step: Step, call: Call) -> Result:
+    def _call(self, step: Step, call: Call) -> Result:
         method = self.commands[call.name].at(step.version) if call.name in self.commands else None
         if method is None:
             raise Lacking(f"command {step.number}, {call.name}, is no command of version {step.version} of this program")
@@ -203,23 +176,21 @@ class Machine:
             args, kwargs = self.codec.arguments(call)
         except ValueError as error:
             raise Lacking(f"command {step.number}, {call.name}, cannot be read: {error}") from error
-        with _applying(step.version, step.time_ms):
+        target = self.target
+        with _applying(step.version, step.time_ms), self.running():
             try:
                 with EndingChildren():
                     value = method(target, *args, **kwargs)
+                return Result(detached(value))
             except MemoryError:
                 raise  # Other devices may have enough memory, so this error must not become the result.
             except (Exception, SystemExit) as error:  # noqa: BLE001 - any exception is the command's result
-                return Result(None, error)
-        try:
-            return Result(detached(value))
-        except Exception as error:  # noqa: BLE001 - the state is right all the same
-            return Result(None, TypeError(f"the command took effect, but its result cannot be copied: {error}"))
+                return Result(None, detach_error(error))
 
-    def _add_new_attributes(self, target: object, version: int) -> None:
-        if version == self.newest and not self._attributes <= vars(target).keys():
+    def _add_new_attributes(self) -> None:
+        if self.version == self.newest and not self._attributes <= vars(self.target).keys():
             for name, value in self.decode(self.first).items():
-                vars(target).setdefault(name, value)
+                vars(self.target).setdefault(name, value)
 
 
 @contextlib.contextmanager

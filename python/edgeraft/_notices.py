@@ -7,26 +7,13 @@ log = logging.getLogger("edgeraft")
 
 
 class Notices:
-    """The warnings about one object, and the reason for object_unsure that the agent has yet to get."""
+    """The reason for object_unsure that the agent has yet to get."""
 
     def __init__(self) -> None:
-        self._told: set[str] = set()
         self._finding = ""  # The first reason stays here until `take_finding` returns it.
 
-    def warn(self, subject: str, text: str) -> None:
-        """Logs a warning, once for each subject."""
-        if subject not in self._told:
-            self._told.add(subject)
-            log.warning("%s", text)
-
-    def report_once(self, subject: str, text: str) -> None:
-        """Warns of a change that may be lost and makes that a finding, once for each subject."""
-        if subject not in self._told:
-            self._finding = self._finding or text
-        self.warn(subject, text)
-
     def report(self, text: str) -> None:
-        """Logs a warning and makes it a finding, at each call."""
+        """Logs a warning and makes it a finding."""
         self._finding = self._finding or text
         log.warning("%s", text)
 

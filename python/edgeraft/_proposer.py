@@ -3,13 +3,11 @@
 Each step gets an outcome of its own if that is cheap, so that a hook reads the state right after its command. Steps that this
 program does not decide are run only as a guess of the state that its own steps will meet.
 
-A program that cannot run the oldest step raises Obstacle, and offers nothing for it. If the state after some steps cannot be
-stored, those steps stay open until a later step repairs the state. A step that runs again after its caller may have seen a result
-becomes the finding object_unsure. No I/O happens here.
+A program that cannot run the oldest step raises Obstacle, and offers nothing for it. A step of an earlier module that runs again
+after its caller may have seen a result becomes the finding object_unsure. No I/O happens here.
 """
 from __future__ import annotations
 
-from collections import deque
 from itertools import groupby
 from typing import NamedTuple
 
@@ -19,6 +17,7 @@ from ._item import Error, StateError
 from ._ledger import Ledger
 from ._machine import Lacking, Machine
 from ._notices import Notices
+from ._results import Result
 from ._runner import Runner
 from ._seals import Claims
 from ._text import Text
@@ -26,7 +25,6 @@ from ._text import Text
 # Steps get outcomes of their own up to this number of steps, and up to this product of that number and the state's size.
 SINGLE_STEPS = 64
 SINGLE_BYTES = 1 << 20
-MAX_ENDED = 64  # The end markers of this many programs are remembered.
 
 
 class Proposal(NamedTuple):
@@ -52,49 +50,35 @@ class Group(NamedTuple):
 
 
 class Proposer:
-    """Makes proposals for one ledger. Steps up to the number `accepted` are settled with the present code, whatever it does."""
+    """Makes proposals for one ledger."""
 
-    def __init__(self, machine: Machine, runner: Runner, ledger: Ledger, notices: Notices, program: str, accepted: int) -> None:
-        self._machine = machine
+    def __init__(self, machine: Machine, runner: Runner, ledger: Ledger, notices: Notices, program: str) -> None:
         self._runner = runner
         self._ledger = ledger
         self._notices = notices
         self._program = program
-        self._accepted = accepted
-        self.claims = Claims(machine, ledger, accepted)  # The view passes each entry to it.
-        self.ended: deque[str] = deque(maxlen=MAX_ENDED)  # The view adds each program whose end marker it reads.
-        # This error says why the steps that have run stay open. It is cleared when an outcome is made, or when any outcome
-        # counts.
-        self.unstorable: StateError | None = None
+        self.claims = Claims(machine, ledger)  # The view passes each entry to it.
 
     def propose(self, chosen: list[Step]) -> Proposal | None:
         """Runs the chosen open steps and the steps before them, and returns their outcomes. Raises Obstacle."""
-        runner = self._runner
         groups = self._groups(chosen)
-        runner.baseline.undo_stray_change(thorough=True)  # A change by other code would otherwise be stored as a part of the outcome.
-        # Steps that have run ahead need not run again if they lie within the first group. Otherwise the state at its end is gone.
-        if not 0 < len(runner.ahead) <= len(groups[0].steps):
-            runner.align(self._ledger.state)
+        self._runner.baseline.undo_stray_change()  # A change by other code would otherwise be stored as a part of the outcome.
+        self._runner.align(self._ledger.state)
         proposal = Proposal([], [])
         try:
             self._run_groups(groups, proposal)
-        except (Obstacle, StateError) as error:
+        except Obstacle:
             # The outcomes before a failure are still offered. A failed guess is no problem, because its steps are up to other
             # programs.
             if not proposal.outcomes and not groups[0].is_guess:
-                self._stay_open(error, groups[0].steps[0])
+                raise
         if not proposal.outcomes:
             return None
-        runner.shown = None
-        self.unstorable = None
         self._report_reruns([step for step in chosen if step.number <= proposal.last])
         return proposal
 
     def _groups(self, chosen: list[Step]) -> list[Group]:
         """Divides the open steps, up to the last chosen step, into the groups that share an outcome or a guess."""
-        # The state between these steps cannot be stored, so only one outcome for all of them is possible.
-        if self.unstorable:
-            return [Group(chosen, is_guess=False)]
         decided = set(chosen)
         is_cheap = len(chosen) <= SINGLE_STEPS and len(chosen) * self._ledger.state.text.size <= SINGLE_BYTES
 
@@ -103,8 +87,8 @@ class Proposer:
                 return "guess"
             if self.claims.covers(step) and step.program != self._program:
                 return "sealed"  # None of these steps may count before the claim is checked.
-            if step in self._runner.ahead:
-                return "run already"
+            if not step.can_be_undone:
+                return "lasting"  # One of these steps may repair a state that an earlier one has made unstorable.
             return step.number if is_cheap else step.program == self._program
 
         steps = [step for step in self._ledger.open if step.number <= chosen[-1].number]
@@ -118,48 +102,36 @@ class Proposer:
                 self._run(steps)
                 before = None
                 continue
-            before = before or settled.patched(diff(settled.data, self._runner.baseline.encode()))
-            self._run(steps)
-            outcome, before = self._runner.conclude(before, steps)
+            before = before or settled.patched(diff(settled.data, self._runner.baseline.renew()))
+            outcome, before = self._runner.conclude(before, steps, self._run(steps))
             if self.claims.contradicts(steps, before.data):
                 raise Obstacle("state_differs", f"after command {steps[-1].number}, {steps[-1].name}, a program with an earlier module had another state "
                                "than this one: a command has been edited, depends on something outside of the state, or does not do the same each time")
             proposal.outcomes.append(outcome)
             proposal.ends.append((steps[-1].number, before))
 
-    def _run(self, steps: list[Step]) -> None:
-        """Runs the steps that have not run yet. Raises Obstacle if this program's code does not fit a step."""
-        runner = self._runner
-        for step in steps:
-            skips = step.number <= self._accepted and not step.switches_to
-            try:
-                if step not in runner.ahead:
-                    runner.run(step, skips=skips)
-            except Lacking as lack:
-                raise Obstacle("wrong_version", str(lack)) from None
-            error = runner.ahead[step].error
+    def _run(self, steps: list[Step]) -> list[Result]:
+        """Runs steps, and returns their results. Raises Obstacle if this program's code does not fit a step."""
+        try:
+            results = self._runner.run(steps)
+        except Lacking as lack:
+            raise Obstacle("wrong_version", str(lack)) from None
+        except StateError as error:
+            raise Obstacle(error.code, f"after the commands of an earlier module, up to {steps[-1].number}, {error.message}") from None
+        for step, result in zip(steps, results):
             # If an edited method refuses the arguments of an old call, storing the TypeError as the result would lose that call.
             # The error is a result only if a claim can show that the call was refused before, or a person has accepted it.
-            is_old = step.is_replay and step.program != self._program and step.number > self._accepted and not self.claims.covers(step)
-            if is_old and _refuses_arguments(error):
-                raise Obstacle("wrong_version", f"command {step.number}, {step.name}, does not fit its method any more: {error}")
-
-    def _stay_open(self, error: Obstacle | StateError, oldest: Step) -> None:
-        """Raises an obstacle. For a state that cannot be stored, it lets the callers have their results without an outcome."""
-        if isinstance(error, Obstacle):
-            raise error
-        if not self.unstorable:
-            self._notices.report(f"{error.message}. Until a command repairs that, each start runs the commands from {oldest.number} on again")
-        self._runner.shown = self._machine.target
-        self.unstorable = error
+            is_old = step.is_replay and step.program != self._program and not step.is_accepted and not self.claims.covers(step)
+            if is_old and _refuses_arguments(result.error):
+                raise Obstacle("wrong_version", f"command {step.number}, {step.name}, does not fit its method any more: {result.error}")
+        return results
 
     def _report_reruns(self, steps: list[Step]) -> None:
         """Reports a finding if the caller of a step may have seen the result of another run."""
-        late = next((step for step in steps if step.settles is Settles.SENDER_LATER and step.program not in (self._program, *self.ended)), None)
-        if seen := late or next((step for step in steps if self.claims.is_unchecked(step)), None):
-            caller = "has not recorded its outcome in time" if late else "had an earlier module, and has left no checksum"
-            self._notices.report(f"the program that called command {seen.number}, {seen.name}, {caller}. So this one has run the commands from "
-                                 "there on again. Their callers have seen another state if the commands do not do the same each time, or were edited")
+        if seen := next((step for step in steps if step.settles is Settles.SENDER_LATER or self.claims.is_unchecked(step)), None):
+            self._notices.report(f"the program that called command {seen.number}, {seen.name}, had an earlier module, and has not recorded the "
+                                 "outcome. So this one has run the commands from there on again. Their callers have seen another state if the "
+                                 "commands do not do the same each time, or were edited")
 
 
 def _refuses_arguments(error: BaseException | None) -> bool:

@@ -5,6 +5,7 @@ of more than MAX_RESULT_BYTES, it is `{"crc32":N}` of that JSON. It is empty if 
 """
 from __future__ import annotations
 
+import contextlib
 import copy
 import json
 import sys
@@ -25,17 +26,30 @@ class Result(NamedTuple):
     def copy(self) -> Result:
         return Result(detached(self.value), self.error)
 
+    def unwrap(self) -> Any:
+        """Returns the value, or raises the error."""
+        if self.error is not None:
+            raise self.error
+        return self.value
+
 
 def detached(value: Any) -> Any:
     """Returns a value that shares nothing with the state, which changes while the caller uses it."""
     return copy.deepcopy(list(value) if isinstance(value, (Iterator, KeysView, ValuesView, ItemsView)) else value)
 
 
+def detach_error(error: BaseException) -> BaseException:
+    """Copies the values in an exception as far as possible, because they may be parts of the state that is about to be undone."""
+    with contextlib.suppress(Exception):
+        error.args, error.__dict__ = copy.deepcopy((error.args, vars(error)))
+    return error
+
+
 def record(codec: Codec, result: Result) -> str:
     """Returns the text that an outcome records for a result."""
     try:
-        node = codec.typed(_parts_of(result.error) if result.error else result.value)
-        text = _json.dump({"raised": node} if result.error else [node]).decode()
+        node = codec.typed(result.value if result.error is None else _parts_of(result.error))
+        text = _json.dump([node] if result.error is None else {"raised": node}).decode()
     except (TypeError, RecursionError):
         return ""
     return text if len(text) <= MAX_RESULT_BYTES else f'{{"crc32":{zlib.crc32(text.encode())}}}'

@@ -13,8 +13,9 @@ from ._entries import Step
 from ._item import Error
 from ._ledger import Settlement, State
 from ._machine import Lacking, Machine
-from ._meaning import comparable_form, differing
+from ._meaning import differing
 from ._results import Result, recall, record
+from ._runner import Runner
 
 
 class SettledResults:
@@ -32,7 +33,7 @@ class SettledResults:
         # The result of an own run goes first, because its exception has a traceback. A new run on a copy is the last resort.
         result = self._agreeing(self._own, place) or recall(self._machine.codec, recorded) or self._agreeing(self._confirmed, place)
         number = self.steps[place].number
-        return result or Result(None, Error("result_lost", f"command {number} took effect, but its result is not stored, and this program gets another one"))
+        return result or Result(None, Error("result_lost", f"command {number} has run, but its result is not stored, and this program gets another one"))
 
     def _agreeing(self, results: list[Result] | None, place: int) -> Result | None:
         recorded = self._settlement.results[place]
@@ -47,10 +48,13 @@ class SettledResults:
 
 def rerun(machine: Machine, before: State, steps: list[Step], after: State) -> list[Result] | None:
     """Runs steps on a copy. Returns their results if they lead to the state `after`, apart from caches."""
+    twin = machine.twin()
+    runner = Runner(twin)
     with contextlib.suppress(Error, Lacking):
-        twin = machine.copy(before)
-        results = [machine.run(twin, step) for step in steps]
-        mine, theirs = (comparable_form(machine.codec, machine.state(each)) for each in (twin, machine.copy(after)))
-        if all(map(machine.is_cache, differing(mine, theirs))):
+        runner.align(before)
+        results = runner.run(steps)
+        mine = twin.decode(runner.baseline.renew())
+        runner.align(after)
+        if not differing(twin.codec, mine, twin.state()):
             return results
     return None

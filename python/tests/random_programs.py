@@ -18,7 +18,6 @@ from pathlib import Path
 import edgeraft
 
 RUNS = 8  # Each program runs this many times.
-LATE_BYTES = 256 << 10  # Above this size, only a program that ends in order has recorded all results.
 
 HEAD = '''
 import copy, dataclasses, enum, json, os, pickle, random, sys, time, uuid
@@ -76,11 +75,13 @@ TYPED_BODIES = [
 TYPED = "dict(set=set(), recent=deque(maxlen=3), beds=defaultdict(list), day=date(2026, 1, 1), pins=Counter())"
 MAIN = '''
 def attempt(target, name, args):
+    before = copy.deepcopy(vars(plain))
     try:
         return getattr(target, name)(*args)
     except edgeraft.Error as error:
         return error.code
     except Exception as error:
+        vars(plain).update(before)  # A command that raises changes nothing.
         return type(error).__name__
 
 def compare():
@@ -120,7 +121,7 @@ class Program:
         self.rng = rng
         is_typed = rng.random() < 0.6
         self.bodies = BODIES + TYPED_BODIES * is_typed
-        self.padding = rng.choice([0, 0, 0, 70_000, 250_000, 300_000])
+        self.padding = rng.choice([0, 0, 0, 70_000, 300_000])
         self.settings = {"step": 1, "scale": 2, "job_field": "", "attribute": "", "typed": TYPED if is_typed else None, "padding": self.padding}
         self.commands = {f"c{i}": (rng.choice(self.bodies), "") for i in range(3)}
 
@@ -185,7 +186,7 @@ def try_seed(device, seed, seen):
     rng = random.Random(seed)
     program = Program(rng)
     for _ in range(RUNS):
-        end = rng.choice([0, signal.SIGTERM, signal.SIGKILL]) if program.padding < LATE_BYTES else 0
+        end = rng.choice([0, signal.SIGTERM, signal.SIGKILL])
         cuts_power = end == signal.SIGKILL and rng.random() < 0.7
         device.run(program.source(), program.steps(), end, rng, cuts_power=cuts_power)
         seen["equal"] += 1

@@ -13,7 +13,6 @@ from unittest import mock
 
 import edgeraft
 from common import ObjectTest
-from edgeraft._entries import REQUEST
 from edgeraft._http import run
 
 BANK = '''
@@ -53,21 +52,13 @@ class Bank:
 
     def credit(self, amount):
         return net(amount)
-
-    def withdraw(self, amount):
-        self.balance -= max(amount, 0)
-        return self.balance
-
-    def doubled(self):
-        return self._cache.setdefault(self.balance, 2 * self.balance)
 '''
-LARGE = 100_000  # A state of this size is not checked whole at each read.
-HUGE = 300_000  # Calls on a state of this size return before their outcome.
+LARGE = 300_000  # A state of this size is not handed to the agent when its program ends.
 NEW_PARAMETER = "def deposit(self, amount)", "def deposit(self, amount, note)"
 NO_TYPO = "amuont", "amount"
-HARMLESS = "return amount - FEE", "return -FEE + amount"
 NEW_ATTRIBUTE = "self.jobs = []", "self.jobs = []; self.limit = 60"
 WITH_FEE = "FEE = 0", "FEE = 1"
+DOUBLING = "    def credit", "    @edgeraft.upgrade(2)\n    def convert(self): self.balance *= 2\n    def credit"
 SETTING = "amount - FEE", "amount - int(os.environ['FEE'])"
 
 
@@ -133,7 +124,7 @@ class TestEdits(EditTest):
 
     def test_commands_may_use_chance(self):
         sources = "uuid.uuid4().hex", "time.time_ns()", "random.random()", "datetime.datetime.now()", "id(self)", "hash('a')", "os.getpid()"
-        for padding in 0, LARGE, HUGE:
+        for padding in 0, LARGE:
             with self.subTest(padding=padding):
                 seen = queue.Queue()
                 with self.killed(), self.start(padding=padding) as bank, self.start(padding=padding, on_command=seen.put) as other:
@@ -165,11 +156,21 @@ class TestEdits(EditTest):
             self.await_that(bank, lambda view: view.ledger.settled >= number)
         self.assertEqual(self.start(WITH_FEE).balance, 105)
 
-    def test_a_stale_read_shows_an_open_command_from_curl(self):
-        with mock.patch("edgeraft._turns.HELP_SECONDS", 1000), self.start() as bank:
+    def test_a_stale_read_shows_no_command_without_an_outcome(self):
+        with mock.patch("edgeraft._turns.HELP_SECONDS", 1000), self.killed(), self.start() as bank:
             number = self.deposit_by_curl()
             self.await_that(bank, lambda view: view.ledger.number >= number)
-            self.assertEqual((edgeraft.stale(bank).balance, self.ask("GET")["number"]), (105, number))
+            self.assertEqual(edgeraft.stale(bank).balance, 100)
+        self.assertEqual(self.start(WITH_FEE).balance, 104)
+
+    def test_a_stale_read_waits_for_the_upgrade(self):
+        self.start().__exit__()
+        self.assertEqual(self.start(DOUBLING, stale=True).balance, 200)
+
+    def test_an_upgrade_whose_state_cannot_be_stored_loses_nothing(self):
+        self.start().__exit__()
+        self.assertIn("type object", self.fails("upgrade_failed", self.start, DOUBLING, ("*= 2", "= object()")))
+        self.assertEqual(self.start(DOUBLING).balance, 200)
 
     def test_a_new_attribute_stays_as_a_read_has_shown_it(self):
         self.start().__exit__()
@@ -182,9 +183,8 @@ class TestEdits(EditTest):
         self.start(padding=LARGE).__exit__()
         with self.start(*uses_it, padding=LARGE) as bank:
             bank.deposit(5)
-        upgrade = "    def credit", "    @edgeraft.upgrade(2)\n    def convert(self): self.balance *= 2\n    def credit"
         # The upgrade doubles the balance of 105.
-        self.assertEqual(self.start(*uses_it, upgrade, padding=LARGE).balance, 210)
+        self.assertEqual(self.start(*uses_it, DOUBLING, padding=LARGE).balance, 210)
 
     def test_an_open_command_that_no_longer_fits(self):
         self.wait_for_others(0)
@@ -213,7 +213,7 @@ class TestEdits(EditTest):
         def deposit(bank):
             return [bank.deposit(2) for _ in range(15)]
 
-        for padding in 0, LARGE, HUGE:
+        for padding in 0, LARGE:
             with self.subTest(padding=padding):
                 with mock.patch("edgeraft._turns.DEAD_SECONDS", 1000), ThreadPoolExecutor() as pool, \
                         self.start(padding=padding) as one, self.start(WITH_FEE, padding=padding) as other:
@@ -225,7 +225,7 @@ class TestEdits(EditTest):
                 self.delete()
 
     def test_running_programs_with_other_code_take_the_state_that_the_caller_saw(self):
-        for padding in 0, LARGE, HUGE:
+        for padding in 0, LARGE:
             with self.subTest(padding=padding):
                 with self.start(padding=padding) as old, self.start(WITH_FEE, ("def chat", "def talk"), padding=padding) as new:
                     self.assertEqual((new.deposit(6), old.balance), (105, 105))
@@ -246,83 +246,16 @@ class TestEdits(EditTest):
 
 
 class TestMistakes(EditTest):
-    def test_a_read_that_changes_the_state_is_an_error_and_undone(self):
+    def test_a_change_of_the_original_is_undone_and_fails_the_next_call_or_read(self):
         for padding in 0, LARGE:
             with self.subTest(padding=padding):
-                bank = self.start(padding=padding)
-                for _ in range(2):
-                    self.assertIn("withdraw", self.fails("state_changed", bank.withdraw, 30))
-                self.assertEqual((bank.doubled(), bank.deposit(1)), (200, 101))
-                self.delete()
-
-    def test_a_read_may_fill_a_private_attribute_once(self):
-        for padding in 0, LARGE:
-            with self.subTest(padding=padding):
-                bank = self.start(("_cache", "_memo"), padding=padding)
-                self.assertEqual([bank.doubled(), bank.doubled(), bank.deposit(1), bank.doubled(), bank._memo], [200, 200, 101, 202, {101: 202}])
-                self.delete()
-                self.fails("state_changed", self.start(("self.balance", "self._balance"), padding=padding).withdraw, 30)
-                self.delete()
-
-    def test_a_read_is_noticed_that_changes_a_large_state_only_later(self):
-        late_memo = "return self._cache.setdefault", "return self.balance > 100 and self._cache.setdefault"
-        with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.start(late_memo, ("_cache", "_memo"), padding=LARGE) as bank:
-            self.assertEqual([bank.withdraw(0), bank.doubled(), bank.deposit(1), bank.doubled(), bank.deposit(1)], [100, False, 101, 202, 102])
-            self.fails("state_changed", bank.withdraw, 30)
-        self.assertEqual(self.start(late_memo, ("_cache", "_memo"), padding=LARGE).balance, 102)
-
-    def test_a_read_may_fill_a_memo_deep_in_the_state(self):
-        with_job = "self.jobs = []", "self.jobs = [{'name': 'water', 'pins': {17: 1}}]"
-        for fill in "self.jobs[0].setdefault('_twice', 202)", "self.jobs[0]['pins'].setdefault(4, 0) + 202":
-            edits = with_job, ("return self._cache.setdefault(self.balance, 2 * self.balance)", f"return self.balance > 100 and {fill}"), ("_cache", "other")
-            for padding in 0, LARGE:
-                with self.subTest(fill=fill, padding=padding):
-                    with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.start(*edits, padding=padding) as bank:
-                        self.assertEqual([bank.doubled(), bank.deposit(1), bank.doubled(), bank.doubled(), bank.deposit(1)], [False, 101, 202, 202, 102])
-                    self.assertEqual(self.start(*edits, padding=padding).jobs, [{"name": "water", "pins": {17: 1}}])
-                    self.delete()
-
-    def test_a_read_that_adds_a_value_is_an_error_after_one_that_added_none(self):
-        adds = "self.balance -= max(amount, 0)", "self.other.setdefault('ann', amount)"
-        bank = self.start(adds, ("_cache", "other"))
-        bank.withdraw(0)
-        self.fails("state_changed", bank.withdraw, 30)
-
-    def test_a_change_of_the_original_is_undone(self):
-        for padding in 0, LARGE, HUGE:
-            with self.subTest(padding=padding):
                 original = self.bank(padding=padding)
-                with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.replicate(original) as bank:
-                    for balance in 101, 102, 103:
-                        original.balance = 0
-                        self.assertIn("balance", self.fails("state_changed", bank.deposit, 1))
-                        self.assertEqual(edgeraft.stale(bank).balance, balance)
-                self.delete()
-
-    def test_no_read_shows_a_replaced_attribute_of_a_large_state(self):
-        for padding in LARGE, HUGE:
-            with self.subTest(padding=padding):
-                original = self.bank(padding=padding)
-                with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.replicate(original) as bank:
-                    self.assertEqual([bank.balance, bank.deposit(1)], [100, 101])
-                    original.balance = 0
-                    self.assertEqual(bank.balance, 101)
-                self.assertEqual(self.start(padding=padding).balance, 101)
-                self.delete()
-
-    def test_a_change_deep_in_a_large_state_ends_with_the_next_checkpoint(self):
-        for padding in LARGE, HUGE:
-            with self.subTest(padding=padding):
-                original = self.bank(padding=padding)
-                with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.replicate(original) as bank:
+                with self.replicate(original) as bank:
                     bank.add("[1]")
-                    self.assertEqual(bank.jobs, [[1]])
-                    self.await_that(bank, lambda view: not view.ledger.open)
-                    original.jobs[0][0] = 2
-                    self.ask("POST", "/append", REQUEST)
-                    self.await_checkpoint()
-                    self.assertEqual(bank.jobs, [[1]])
-                self.assertEqual(self.start(padding=padding).jobs, [[1]])
+                    for use in lambda: bank.deposit(1), lambda: bank.jobs, lambda: edgeraft.stale(bank).jobs:
+                        original.jobs[0][0] = 2
+                        self.assertIn("jobs", self.fails("state_changed", use))
+                        self.assertEqual((bank.balance, bank.jobs), (100, [[1]]))
                 self.delete()
 
 

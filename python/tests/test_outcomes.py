@@ -18,7 +18,7 @@ from edgeraft import _interrupts
 from edgeraft._agent import Agent
 from edgeraft._http import run
 from own_agent import PATIENCE, aside
-from test_edits import HUGE, EditTest
+from test_edits import LARGE, EditTest
 
 runs = []
 
@@ -60,6 +60,10 @@ class Notes:
 
     def count(self):
         return len(self.notes)
+
+
+def throw(error):
+    raise error
 
 
 def refuse(name):
@@ -121,13 +125,9 @@ class TestOutcomes(OutcomeTest):
     def test_a_signal_handler_cuts_no_command_short(self):
         self.addCleanup(signal.signal, signal.SIGUSR1, signal.signal(signal.SIGUSR1, lambda *_: sys.exit()))
         halves = "self.notes.append(1), signal.raise_signal(signal.SIGUSR1), [*range(10)], self.notes.append(2)"
-        with mock.patch("edgeraft._turns.HELP_SECONDS", 1000), self.replicate(Notes()) as notes:
-            self.assertRaises(SystemExit, notes.answer, halves)
-            self.assertEqual(notes.notes, [])
-            number = self.by_curl("answer", halves)
-            self.await_that(notes, lambda view: view.ledger.number >= number)
-            self.assertRaises(SystemExit, edgeraft.stale(notes).count)
-            self.assertEqual(notes.notes, [1, 2])
+        notes = self.replicate(Notes())
+        self.assertRaises(SystemExit, notes.answer, halves)
+        self.assertEqual(notes.notes, [])
 
     def test_a_command_may_set_a_handler_and_fork(self):
         self.addCleanup(signal.signal, signal.SIGUSR1, signal.signal(signal.SIGUSR1, lambda *_: os._exit(7)))
@@ -209,7 +209,7 @@ class TestOutcomes(OutcomeTest):
     def test_the_call_of_a_dead_program_takes_effect(self):
         notes = self.replicate(Notes())
         with mock.patch("edgeraft._turns.DEAD_SECONDS", 0):
-            self.by_curl("add", "a", id="dead.1", settles=1)
+            self.by_curl("add", "a", id="dead.1", settles=1, atomic=True)
             self.assertEqual((notes.add("b"), self.unsure()), (2, ""))
 
     def test_a_large_change_goes_in_parts(self):
@@ -259,147 +259,95 @@ class TestOutcomes(OutcomeTest):
             self.assertEqual(notes.answer("stand_in.count()"), 0)
 
 
-@mock.patch("edgeraft._ledger_view.LATE_SECONDS", 1000)
-@mock.patch("edgeraft._ledger_view.PROOF_SECONDS", 0)
+class TestFailingCommands(OutcomeTest):
+    FAILURES = (
+        ("refuse('ann')", Refusal),
+        ("sys.exit(3)", SystemExit),
+        ("threading.Lock()", TypeError),  # No copy of this result can be made.
+        ("self.notes.append(object())", edgeraft.StateError),
+        ("delattr(self, 'padding')", edgeraft.StateError),
+        ("self.notes.append('x' * (5 << 20))", edgeraft.StateError),
+    )
+
+    def test_a_command_that_fails_changes_nothing(self):
+        for padding in 0, LARGE:
+            heard = queue.Queue()
+            with self.killed(), self.replicate(Notes(padding)) as notes, self.replicate(Notes(padding), on_command=heard.put) as other:
+                for how, kind in self.FAILURES:
+                    with self.subTest(how=how, padding=padding):
+                        self.assertRaises(kind, notes.answer, f"self.notes.append('half') or {how}")
+                        self.assertEqual((notes.notes, other.notes, type(heard.get(timeout=120).error)), ([], [], kind))
+                self.assertEqual(notes.add("a"), 1)
+            self.assertEqual((self.replicate(Notes()).notes, self.unsure()), (["a"], ""))
+            self.delete()
+
+    def test_commands_that_share_an_outcome_fail_alone(self):
+        self.replicate(Notes(LARGE)).__exit__()
+        for note, (how, _) in enumerate(self.FAILURES):
+            self.by_curl("add", note)
+            self.by_curl("answer", f"self.notes.append('half') or {how}")
+        heard = []
+        self.assertEqual(self.replicate(Notes(), on_command=heard.append).notes, [*range(len(self.FAILURES))])
+        self.assertEqual([command.result for command in heard[::2]], [*range(1, len(self.FAILURES) + 1)])
+        self.assertEqual([type(command.error) for command in heard[1::2]], [kind for _, kind in self.FAILURES])
+
+    def test_the_undoing_leaves_the_values_in_an_exception_alone(self):
+        notes = self.replicate(Notes())
+        notes.add(["old"])
+        with self.assertRaises(KeyError) as raised:
+            notes.answer("self.notes.insert(0, ['new']) or throw(KeyError(self.notes[0]))")
+        self.assertEqual((raised.exception.args, notes.notes), ((["new"],), [["old"]]))
+
+    def test_the_open_calls_of_an_earlier_module_keep_what_their_callers_saw(self):
+        self.replicate(Notes()).__exit__()
+        for number, how in enumerate(["self.notes.append('half') or 1 / 0", "self.notes.append(object())", "self.notes.pop() and None"]):
+            self.by_curl("answer", how, id=f"dead.{number}", settles=2)
+        with mock.patch("edgeraft._turns.DEAD_SECONDS", 0):
+            self.assertEqual(self.replicate(Notes()).notes, ["half"])
+        self.assertIn("had an earlier module", self.unsure())
+
+    def test_only_a_person_undoes_the_unstorable_state_of_an_earlier_module(self):
+        self.wait_for_others(0)
+        self.replicate(Notes()).__exit__()
+        self.by_curl("answer", "self.notes.append(object())", id="dead.1", settles=1)
+        self.by_curl("add", "a", id="dead.2", settles=1)
+        with mock.patch("edgeraft._turns.DEAD_SECONDS", 0):
+            message = self.fails("state_not_json", self.replicate, Notes())
+            with self.way_out(message):
+                self.assertEqual(self.replicate(Notes()).notes, ["a"])
+
+
 class TestLargeStates(OutcomeTest):
     def run_program(self, code):
         """Runs code in another process, and returns its output."""
-        head = f"import asyncio, edgeraft, os; from test_outcomes import Notes; edgeraft._ledger_view.LATE_SECONDS = 1000; NAME = {self.name!r}; notes = Notes({HUGE})\n"
+        head = f"import asyncio, edgeraft, os; from test_outcomes import Notes; NAME = {self.name!r}; notes = Notes({LARGE})\n"
         python = os.environ.get("EDGERAFT_TEST_PYTHON", sys.executable).split()  # Another Python may need its own loader.
         return subprocess.run([*python, "-c", head + code], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
 
-    def test_one_outcome_follows_for_all_calls(self):
-        with self.replicate(Notes(HUGE)) as notes:
-            before = self.number()
-            drawn = [notes.draw(4) for _ in range(10)]
-            # The log has only the ten calls, because their outcome is still to come.
-            self.assertEqual((notes.notes, self.number() - before), (drawn, 10))
-        self.assertEqual((self.replicate(Notes(HUGE)).notes, self.unsure()), (drawn, ""))
+    def test_a_result_outlasts_the_death_of_its_caller(self):
+        drawn = self.run_program("print(edgeraft.connect().replicate(NAME, notes).draw(4), flush=True); os._exit(0)")
+        self.assertEqual((self.replicate(Notes()).notes, self.unsure()), ([drawn], ""))
 
-    def test_the_call_of_another_program_makes_the_outcome_due(self):
-        one, other = self.replicate(Notes(HUGE)), self.replicate(Notes(HUGE))
-        with mock.patch("edgeraft._turns.DEAD_SECONDS", 1000):
-            drawn = [one.draw(4), one.draw(4), other.draw(4)]
-        self.assertEqual((other.notes, self.unsure()), (drawn, ""))
-
-    def test_a_stray_change_after_a_first_call_is_not_stored(self):
-        original = Notes(HUGE)
-        with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.replicate(original) as notes:
-            notes.add([1])
-            original.notes[0][0] = 2
-        self.assertEqual(self.replicate(Notes(HUGE)).notes, [[1]])
-
-    def settle(self, notes):
-        self.by_curl("answer", "0")
-        notes.count()
-        self.await_that(notes, lambda view: not view.ledger.open)
-
-    @mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9)
-    def test_a_stray_change_between_unchecked_calls_is_a_finding_and_ends_them(self):
-        original = Notes(HUGE)
-        with self.replicate(original) as notes:
-            for _ in range(2):
-                notes.add([1])
-                notes.add([1])
-                self.settle(notes)
-            self.assertEqual(self.unsure(), "")
-            notes.add([1])
-            original.notes[0][0] = 2
-            notes.add([1])
-            notes.answer("'a command that has not repeated yet'")
-            self.settle(notes)
-            self.assertIn("do not explain the state", self.unsure())
-            notes.add([1])
-            original.notes[1][0] = 3
-            self.fails("state_changed", notes.add, [1])
-        # All 8 calls have taken effect. The first stray change was stored with a finding, and the second was undone.
-        self.assertEqual(self.replicate(Notes(HUGE)).notes, [[2]] + [[1]] * 7)
-
-    @mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9)
-    def test_a_command_that_does_not_repeat_is_no_finding_and_waits_for_its_outcome(self):
-        with self.killed(), self.replicate(Notes(HUGE)) as notes:
-            notes.add("a")
-            self.settle(notes)
-            drawn = [notes.add("b") and "b", notes.draw(4)]
-            self.settle(notes)
-            drawn += [notes.draw(4), notes.draw(4)]
-            self.settle(notes)
-            drawn.append(notes.draw(4))
-        self.assertEqual((self.replicate(Notes(HUGE)).notes, self.unsure()), (["a", *drawn], ""))
-
-    @mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9)
-    def test_a_coarse_clock_is_no_finding(self):
-        clock = [0]
-        with mock.patch.dict(globals(), clock=clock), self.replicate(Notes(HUGE)) as notes:
-            for ticks in [1, 0], [0, 1]:
-                for tick in ticks:
-                    notes.answer("setattr(self, 'notes', clock[:])")
-                    clock[0] += tick
-                self.settle(notes)
-        self.assertEqual(self.unsure(), "")
-
-    @mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9)
-    def test_a_short_burst_proves_nothing(self):
-        clock = [0]
-        with mock.patch("edgeraft._ledger_view.PROOF_SECONDS", 1000), mock.patch.dict(globals(), clock=clock), self.replicate(Notes(HUGE)) as notes:
-            for tick in 0, 1:
-                notes.answer("self.notes.append(clock[0])")
-                clock[0] += tick
-                self.settle(notes)
-        self.assertEqual(self.unsure(), "")
-
-    def test_a_call_that_has_not_returned_at_the_end_is_no_finding(self):
-        with self.replicate(Notes(HUGE)) as notes:
-            drawn = notes.draw(4)
-            view = notes._edgeraft.replica._follower.view
-            _, in_flight = view.register_call(b'{"call":"add","args":["a"]}')
-        self.ask("POST", "/append", in_flight)
-        with mock.patch("edgeraft._turns.DEAD_SECONDS", 0):
-            self.assertEqual((self.replicate(Notes(HUGE)).notes, self.unsure()), ([drawn, "a"], ""))
-
-    def test_a_program_that_ends_records_its_outcome(self):
-        blocking = "print(edgeraft.connect().replicate(NAME, notes).draw(4))"
-        awaiting = "async def main():\n print(await (await edgeraft.connect_async().replicate(NAME, notes)).draw(4))\nasyncio.run(main())"
-        child = f"import multiprocessing\ndef main():\n {blocking}\nchild = multiprocessing.get_context('fork').Process(target=main); child.start(); child.join()"
-        drawn = list(map(self.run_program, [blocking, awaiting, child]))
-        self.assertEqual((self.replicate(Notes(HUGE)).notes, self.unsure()), (drawn, ""))
-
-    def test_a_signal_ends_an_asyncio_program_in_order(self):
+    def test_a_signal_cuts_no_command_of_an_asyncio_program_short(self):
         halves = "self.notes.append(1), signal.raise_signal(signal.SIGTERM), [*range(10)], self.notes.append(2)"
-        drawn = self.run_program(f"""import signal, sys
-signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+        ended = self.run_program(f"""import signal, sys
+signal.signal(signal.SIGTERM, lambda *_: print(notes.notes) or sys.exit())
 async def main():
-    stand_in = await edgeraft.connect_async().replicate(NAME, notes)
-    print(await stand_in.draw(4))
-    await stand_in.answer({halves!r})
+    await (await edgeraft.connect_async().replicate(NAME, notes)).answer({halves!r})
     print("not ended")
 asyncio.run(main())""")
-        self.assertEqual((self.replicate(Notes(HUGE)).notes, self.unsure()), ([drawn, 1, 2], ""))
+        self.assertEqual((ended, self.replicate(Notes()).notes), ("[1, 2]", []))
 
-    def test_an_asyncio_block_that_ends_records_its_outcome(self):
-        async def use():
-            async with edgeraft.connect_async(timeout=120).replicate(self.name, Notes(HUGE)) as notes:
-                return await asyncio.gather(notes.draw(4), notes.draw(4))
-
-        self.assertEqual((sorted(asyncio.run(use())), self.unsure()), (sorted(self.replicate(Notes(HUGE)).notes), ""))
-
-    def test_a_caller_that_dies_before_its_outcome_is_a_finding(self):
-        self.run_program("edgeraft.connect().replicate(NAME, notes).add('a'); os._exit(0)")
-        with mock.patch("edgeraft._turns.DEAD_SECONDS", 0):
-            self.assertEqual(self.replicate(Notes(HUGE)).notes, ["a"])
-        self.assertIn("add, has not recorded its outcome", self.unsure())
-
-    def test_a_new_version_lets_the_old_program_record_its_outcome(self):
-        class Newer(Notes):
-            @edgeraft.upgrade(2)
-            def convert(self):
-                self.notes.append("upgraded")
-
-        old = self.replicate(Notes(HUGE))
-        drawn = old.draw(4)
-        with mock.patch("edgeraft._turns.DEAD_SECONDS", 1000):
-            self.assertEqual((self.replicate(Newer(HUGE)).notes, self.unsure()), ([drawn, "upgraded"], ""))
-        self.fails("wrong_version", edgeraft.wait, old)
+    @mock.patch("edgeraft._replica.AHEAD_SECONDS", 120)
+    def test_reads_beside_calls_load_no_state(self):
+        notes = self.replicate(Notes(LARGE))
+        machine = notes._edgeraft.replica.machine
+        with mock.patch.object(machine, "put_back", wraps=machine.put_back) as loads, ThreadPoolExecutor() as pool:
+            calls = pool.submit(lambda: [notes.add(note) for note in range(30)])
+            counts = []
+            while not calls.done():
+                counts += [notes.count(), edgeraft.stale(notes).count()]
+        self.assertEqual((len(calls.result()), counts, loads.call_count), (30, sorted(counts), 0))
 
 
 class TestForeignCheckpoints(OutcomeTest):

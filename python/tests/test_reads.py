@@ -1,31 +1,33 @@
-"""Reads that fill caches or lack their decorator, and what the source of a method shows."""
+"""Reads that fill caches, look up keys, or lack their decorator."""
+import dataclasses
 import functools
-import time
+import re
 from collections import defaultdict
-from unittest import mock
 
 import edgeraft
 from common import ObjectTest
-from edgeraft._machine import Machine
-from test_edits import LARGE, EditTest
 
 computed = []
 
 
+@dataclasses.dataclass
+class Shelf:
+    counts: defaultdict = dataclasses.field(default_factory=lambda: defaultdict(int))
+
+
 class Shop:
-    def __init__(self, padding):
-        self.items = {"tea": {"n": 0}}
+    def __init__(self, rows=0):
+        self.items = {"tea": {"n": 0}, "milk": {"n": 0}}
         self.geocaches = {}
-        self._cache = {}
-        self._index = None
+        self.points = defaultdict(int, zero=0)
+        self.visits = defaultdict(lambda: defaultdict(list))
+        self.shelves = defaultdict(Shelf)
+        self.shelves["top"].counts["tea"] = 1
+        self.cache = {}
+        self._price_cache = {}
+        self._memo = {}
         self._hits = 0
-        self._misses = 0
-        self._weighed = False
-        self._built = False
-        self._stock = 5
-        self._mode = "on"
-        self._orders = {"ann": 1}
-        self.padding = "x" * padding
+        self.rows = [[row] for row in range(rows + 1)]
 
     @functools.lru_cache(None)  # noqa: B019 - programs cache their methods
     def _item(self, name):
@@ -33,208 +35,101 @@ class Shop:
 
     @edgeraft.command
     def sell(self, name):
-        self._stock -= 1
-        self._built = False
-        self._cache.clear()
         self._item(name)["n"] += 1
+        self.cache[name] = "sold"
 
     def price(self, name):
-        if name in self._cache:
-            self._hits += 1
-        else:
-            self._misses += 1
+        if name not in self._price_cache:
             computed.append(name)
-            self._cache[name] = 2 * self.items[name]["n"]
-        return self._cache[name]
+            self._price_cache[name] = 2 * self.items[name]["n"]
+        return self._price_cache[name]
 
-    def find(self, name):
-        self._hits += 1
-        if not self._built:
-            self._built = True
-            self._index = {key: i for i, key in enumerate(self.items)}
-        return self._index.get(name)
+    def do(self, code):
+        exec(code)  # noqa: S102 - each case is a line of a method
+        return 1
 
-    def stamped(self):
-        self._index = self._index or {"tea": 0}
-        return time.perf_counter_ns()
-
-    def noted(self, name):
-        return self.items[name].setdefault("_note", "fine")
-
-    def weight(self, name):
-        if not self._weighed:
-            self._weighed = True
-            self.items[name]["_weight"] = 3
-        return self.items[name]["_weight"]
-
-    def set_price(self, name, price):
-        self._cache[name] = price
-
-    def restock(self):
-        self._stock = 9
-        return self._stock
-
-    def set_mode(self, mode):
-        self._mode = mode
-        return self._mode
-
-    def cancel(self, name):
-        return self._orders.pop(name, None) is not None
-
-    def hide(self, name):
-        self.geocaches[name] = 1
-        return True
+    def find(self, code):
+        return eval(code)
 
 
-class TestCaches(ObjectTest):
+class TestReads(ObjectTest):
     def shops(self):
-        for padding in 0, LARGE:
-            with mock.patch("edgeraft._stray_changes.CHECK_SHARE", 10**9), self.replicate(Shop(padding)) as shop:
-                yield padding, shop
-                items = shop.items
-            self.assertEqual(self.replicate(Shop(padding)).items, items)
+        """Yields a small object and one whose state is encoded in blocks. Each must be left as a new program finds it."""
+        for rows in 0, 2000:
+            with self.replicate(Shop(rows)) as shop:
+                yield shop
+                shop.sell("milk")
+                state = shop.find("{name: value for name, value in vars(self).items() if name != '_price_cache'}")
+            with self.replicate(Shop(rows)) as fresh:
+                self.assertEqual((fresh.find("vars(self)"), self.unsure()), ({**state, "_price_cache": {}}, ""))
             self.delete()
 
     def test_a_cache_hits_until_the_next_command(self):
-        for padding, shop in self.shops():
-            with self.subTest(padding=padding):
-                computed.clear()
-                self.assertEqual([shop.price("tea"), shop.price("tea"), shop.sell("tea"), shop.price("tea"), shop.price("tea")], [0, 0, None, 2, 2])
-                # The price is computed once before the sale and once after it.
-                self.assertEqual((len(computed), self.unsure()), (2, ""))
+        for shop in self.shops():
+            computed.clear()
+            self.assertEqual([shop.price("tea"), shop.price("tea"), shop.sell("tea"), shop.price("tea"), shop.price("tea")], [0, 0, None, 2, 2])
+            self.assertEqual(len(computed), 2)  # The price is computed once before the sale and once after it.
 
-    def test_undoing_a_read_keeps_the_values_that_the_program_refers_to(self):
-        for padding, shop in self.shops():
-            with self.subTest(padding=padding):
-                shop.sell("tea")
-                self.assertEqual((shop.noted("tea"), shop.find("tea")), ("fine", 0))
-                shop.sell("tea")
-                self.assertEqual(shop.items, {"tea": {"n": 2}})
+    def test_a_cache_may_be_new_and_hold_any_type(self):
+        for shop in self.shops():
+            shop.do(f"self.pattern_cache = {re.__name__}.compile('a')")
+            self.assertEqual(shop.pattern_cache.pattern, "a")
+            shop.sell("tea")
+            self.assertFalse(hasattr(shop, "pattern_cache"))
 
-    def test_a_lazy_index_may_miss_and_count(self):
-        for padding, shop in self.shops():
-            with self.subTest(padding=padding):
-                self.assertEqual([shop.find("milk"), shop.find("tea"), shop.sell("tea"), shop.find("milk")], [None, 0, None, None])
+    def test_what_a_command_keeps_in_a_cache_is_stored(self):
+        for shop in self.shops():
+            shop.sell("tea")
+            shop.do("self.cache.clear()")
+            shop.sell("milk")
+            self.assertEqual(shop.cache, {"tea": "sold", "milk": "sold"})
 
-    def test_a_flag_is_undone_with_the_memo_that_it_stands_for(self):
-        for padding, shop in self.shops():
-            with self.subTest(padding=padding):
-                self.assertEqual([shop.weight("tea"), shop.weight("tea")], [3, 3])
+    def test_any_other_change_is_undone_and_raises(self):
+        for shop in self.shops():
+            shop.sell("tea")
+            before = repr(shop.find("vars(self)"))
+            for code, named in {
+                "self._memo['a'] = 1": "_memo",
+                "self._hits += 1": "_hits",
+                "self._new = None": "_new",
+                "del self._memo": "_memo",
+                "self.geocaches['oak'] = 1": "geocaches",
+                "self.items['tea'].setdefault('_note', '')": "items",
+                "self.rows[-1][0] = -1": "rows",
+                "self.rows[-1][0] = -1; raise KeyError": "rows",
+                "self.items['tea'] = self.items.pop('tea')": "order",
+                "self.points['ann'] += 1": "points",
+                "self.points['ann'] = 0": "keys",
+                "self.points['bob']; self.points.setdefault('ann', 0)": "keys",
+                "del self.points['zero']": "keys",
+                "self.visits['ann'][1].append(1)": "visits",
+                "self.shelves['low'].counts['tea'] += 1": "shelves",
+            }.items():
+                with self.subTest(code=code):
+                    self.assertIn(named, self.fails("state_changed", shop.do, code))
+                    self.assertEqual(repr(shop.find("vars(self)")), before)
+            # The undoing has kept the very dict that `_item` remembers.
+            shop.sell("tea")
+            self.assertEqual(shop.items["tea"], {"n": 2})
 
-    def test_a_setter_of_a_cache_gets_a_warning(self):
-        for padding, shop in self.shops():
-            with self.subTest(padding=padding):
-                with self.assertLogs("edgeraft", "WARNING") as logs:
-                    shop.set_price("tea", 1)
-                self.assertIn("set_price has changed _cache", logs.output[0])
+    def test_a_lookup_in_a_defaultdict_is_no_change(self):
+        for shop in self.shops():
+            for code, found in {
+                "self.points['ann'] + self.points['bob'] + self.points['ann']": 0,
+                "self.visits['ann'][1] + self.visits['bob'][2] + self.visits['ann'][3]": [],
+                "self.shelves['low'].counts['tea'] + self.shelves['top'].counts['milk']": 0,
+                "self.points.copy()['ann']": 0,
+            }.items():
+                with self.subTest(code=code):
+                    computed.clear()
+                    self.assertEqual((shop.find(f"computed.append(1) or {code}"), computed), (found, [1]))
+            self.assertEqual((shop.points, shop.visits, shop.shelves), ({"zero": 0}, {}, {"top": Shelf({"tea": 1})}))
+            self.assertIs(shop.points.default_factory, int)
 
-    def test_a_read_may_return_the_time(self):
-        for padding, shop in self.shops():
-            with self.subTest(padding=padding):
-                self.assertLess(shop.stamped(), shop.stamped())
-
-    def test_a_forgotten_decorator_is_an_error_beside_a_cache(self):
-        for padding, shop in self.shops():
-            with self.subTest(padding=padding):
-                for method, *args in ("restock",), ("set_mode", "off"), ("cancel", "ann"), ("hide", "oak"):
-                    with self.subTest(method=method):
-                        self.assertIn(method, self.fails("state_changed", getattr(shop, method), *args))
-                self.assertEqual((shop._stock, shop._mode, shop._orders, shop.geocaches), (5, "on", {"ann": 1}, {}))
-
-
-class Club:
-    def __init__(self, padding):
-        self.points = defaultdict(int)
-        self._ids = {}
-        self._fee_cache = {}
-        self.rate_cache = {}
-        self.cache = {"bob": 1}
-        self.padding = "x" * padding
-
-    @edgeraft.command
-    def charge(self, name):
-        self.points[name] -= self.fee(name) * self.rate_cache.get(name, 1)
-
-    @edgeraft.command
-    def replace(self, name):
-        self.cache[name] = 1
-        if name in self._fee_cache:
-            del self._fee_cache[name]
-
-    def evict(self, name):
-        self.cache.pop(name, None)
-        return len(self.cache)
-
-    def fee(self, name):
-        if name not in self._fee_cache:
-            self._fee_cache[name] = len(name)
-        return self._fee_cache[name]
-
-    def rate(self, name):
-        self.rate_cache[name] = len(name)
-        return self.rate_cache[name]
-
-    def id_of(self, name):
-        if name not in self._ids:
-            self._ids[name] = len(self._ids) + 1
-        return self._ids[name]
-
-    def join(self, name):
-        self.points[name] = 0
-
-    def enter(self, name):
-        return self.points.setdefault(name, 0)
-
-    def show(self, name):
-        computed.append(self.points[name])
-
-
-class TestWritesThatLookLikeCaches(ObjectTest):
-    def test_it_is_a_finding_that_outlasts_the_next_start(self):
-        for padding in 0, LARGE:
-            for method, attribute in ("id_of", "_ids"), ("enter", "points"), ("rate", "rate_cache"), ("evict", "cache"):
-                with self.subTest(method=method, padding=padding):
-                    with self.replicate(Club(padding)) as club:
-                        getattr(club, method)("bob")
-                    self.replicate(Club(padding)).__exit__()
-                    self.assertIn(f"{method} has changed {attribute} like a cache", self.unsure())
-                    self.delete()
-
-    def test_a_key_that_is_set_to_its_default_is_an_error(self):
-        for padding in 0, LARGE:
-            with self.subTest(padding=padding):
-                self.assertIn("points", self.fails("state_changed", self.replicate(Club(padding)).join, "ann"))
-                self.delete()
-
-    def test_a_look_and_a_cache_that_commands_share_are_neither(self):
-        club = self.replicate(Club(0))
-        self.assertEqual([club.show("ann"), club.fee("ann"), club.charge("bob"), club.points, self.unsure()], [None, 3, None, {"bob": -3}, ""])
-
-
-class TestFootprints(EditTest):
-    def footprint(self, name, body, prelude=""):
-        return Machine(self.bank(("return net(amount)", body), ("FEE = 0", "FEE = 0\n" + prelude)), ()).footprints[name]
-
-    def test_what_a_command_fills_is_no_cache(self):
-        for fill in "self._cache[amount] = net(amount)", "dict.__setitem__(self._cache, amount, net(amount))":
-            with self.subTest(fill=fill):
-                self.assertFalse(Machine(self.bank(("self.balance += self.credit(amount)", fill), ("self", "this")), ()).is_cache("_cache"), fill)
-        self.assertTrue(Machine(self.bank(), ()).is_cache("_cache"))
-
-    def test_a_long_chain_of_conditions(self):
-        chain = "if amount < 0: pass\n" + "        elif amount < 0: pass\n" * 300
-        self.assertEqual(self.start(("return net(amount)", chain + "        return amount")).deposit(5), 105)
-
-    def test_what_a_read_may_write(self):
-        for body, writes in {
-            "job = self.jobs[0]; job['n'] = 1": {"jobs"},
-            "[job.update(n=1) for job in sorted(self.jobs)]": {""},
-            "self.withdraw(1)": {"balance"},
-            "heapq.heappush(self.jobs[0], 1)": {"jobs"},
-            "jobs = self.jobs.copy(); jobs.sort()": set(),
-            "jobs = self.jobs[:]; jobs.sort()": set(),
-            "self.padding.split().pop()": set(),
-            "found = {}; found[1] = self.balance": set(),
-        }.items():
-            with self.subTest(body=body):
-                self.assertEqual(self.footprint("credit", body).writes, writes, body)
+    def test_other_code_may_fill_a_cache_of_the_original_or_look_up_a_key(self):
+        original = Shop()
+        shop = self.replicate(original)
+        for then in lambda: shop.sell("tea"), lambda: shop.price("milk"):
+            self.assertEqual((original.price("milk"), original.points["ann"]), (0, 0))
+            then()
+            self.assertEqual((original._price_cache, original.points), ({}, {"zero": 0}))

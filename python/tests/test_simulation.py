@@ -1,6 +1,7 @@
-"""Seeded programs on one object, without I/O: they call at once, lag, die, and draw random numbers.
+"""Seeded programs on one object, without I/O: they call at once, lag, die, draw random numbers, and fail halfway.
 
-The judge: whatever a caller, a hook or a linearizable read has seen is in the final state, and each call gets its answer.
+The judge: whatever a caller, a hook or a read has seen is in the final state, each call gets its answer, and a call has taken
+effect once if it has not failed, and otherwise not at all.
 """
 import hashlib
 import json
@@ -11,37 +12,45 @@ from unittest import mock
 
 import common  # noqa: F401 - the import silences the log
 import edgeraft
-from edgeraft import _ledger_view, _stray_changes, _turns
+from edgeraft import _ledger_view, _turns
 from edgeraft._checkpoints import Checkpoint, Checkpoints, store
 from edgeraft._disputes import Verdict
-from edgeraft._entries import END_MARKER, Step, encode_outcomes
+from edgeraft._entries import Step, encode_outcomes
 from edgeraft._http import run
 from edgeraft._ledger import State
 from edgeraft._ledger_view import LedgerView
 from edgeraft._machine import Machine
 from edgeraft._remote import Remote
+from edgeraft._runner import Runner
 from edgeraft._text import Text
 
 SEEDS = int(os.environ.get("EDGERAFT_TEST_SEEDS", "25"))
 STRAY = -1
+RAISES = -1  # A call with one of these two sizes fails after it has added its line.
+SPOILS = -2
+PADDINGS = [0, 0, 0, 0, 70_000, 300_000, 1_100_000]  # At the last size, no step has an outcome of its own under contention.
 
 
 class Journal:
     draw = None  # The world sets this function, which draws a number.
 
-    def __init__(self):
+    def __init__(self, padding):
         self.lines = []
+        self.padding = "x" * padding
 
     @edgeraft.command
     def add(self, name, size):
-        self.lines.append([name, len(self.lines), Journal.draw()])
-        if size < 0:
-            raise ValueError(self.lines[-1])
-        return [self.lines[-1], "x" * size]
+        line = [name, len(self.lines), Journal.draw()]
+        self.lines.append(line)
+        if size == RAISES:
+            raise ValueError(name)
+        if size == SPOILS:
+            self.lines.append(object())
+        return [line, "x" * size]
 
     @edgeraft.command
     def stamp(self, name, size):
-        line = self.add(name, 0)[0]
+        line = self.add(name, size)[0]
         line.append(edgeraft.time_ms())
         return [line, ""]
 
@@ -51,7 +60,7 @@ class Program:
 
     def __init__(self, world):
         self.world = world
-        self.target = Journal()
+        self.target = Journal(world.padding)
         self.machine = Machine(self.target, ())
         self.has_hook = world.rng.random() < 0.4
         self.view = LedgerView(self.machine, 0, has_hook=self.has_hook)
@@ -95,7 +104,7 @@ class Program:
             for place, step in enumerate(settled_results.steps):
                 if self.has_hook and step.name:
                     self.world.see(settled_results.result(place))
-                    self.world.seen += self.look(slice(-1, None), stale=False)
+                    self.world.seen += self.look(slice(-1, None))
             settled_results = None
         if checkpoint := view.due_checkpoint():
             self.checkpoints.offer(checkpoint)
@@ -104,7 +113,11 @@ class Program:
     def call(self):
         if len(self.calls) < 3 and not self.world.is_calm:
             sender, entry = self.view.register_call(self.world.entry(self.machine))
-            self.calls[sender] = self.view.run_early(entry, self.world.now)
+            try:
+                self.calls[sender] = self.view.run_early(entry, self.world.now)
+            except edgeraft.StateError:
+                assert self.world.has_strays
+                self.view.stop_waiting(sender)
 
     def commit(self):
         for sender, entry in self.calls.items():
@@ -115,10 +128,9 @@ class Program:
     def answer(self):
         for sender in list(self.calls):
             if answer := self.view.answer(sender):
-                assert answer[1] is None or (self.world.has_strays and answer[1].code == "state_changed"), answer
-                self.world.see(answer[0])
+                self.world.see(answer)
             if answer or (self.world.has_strangers and self.is_covered(sender)):
-                self.view.stop_waiting(sender, is_answered=bool(answer))
+                self.view.stop_waiting(sender)
                 del self.calls[sender]
 
     def is_covered(self, sender):
@@ -137,32 +149,18 @@ class Program:
         self.entries += encode_outcomes(proposal.outcomes, proposal.last, os.urandom(8).hex(), self.world.rng.choice([300, 60_000]))
 
     def read(self):
-        is_linearizable = self.view.shows(len(self.world.log)) and self.view.compared == self.world.checkpoint[0]
-        if not is_linearizable:
-            self.view.run_open_steps()
-        self.world.seen += self.look(slice(None), stale=not is_linearizable) * is_linearizable
+        self.world.seen += self.look(slice(None))
 
-    def look(self, part, *, stale):
+    def look(self, part):
         try:
-            return self.view.look("lines", lambda journal: [list(line) for line in journal.lines[part]], stale=stale)
+            return self.view.look("lines", lambda journal: [list(line) for line in journal.lines[part]])
         except edgeraft.StateError:
             assert self.world.has_strays
             return []
 
     def stray(self):
-        """Changes the object in a way that no outline shows."""
         if self.world.has_strays and self.target.lines:
             self.target.lines[0][1] = STRAY
-
-    def record_at_end(self):
-        """Ends in order, as the settler does. Calls that are on their way may arrive later."""
-        view = self.view
-        view.is_ending = True
-        if view.runner.shown is not None:
-            self.offer(list(view.runner.ahead))
-        for entry in filter(None, [*self.entries, view.end_marker()]):
-            self.world.append(entry)
-        self.commit()
 
     def store(self):
         if not self.checkpoints.are_sent():
@@ -176,6 +174,7 @@ class World:
         self.has_strays = has_strays
         self.has_strangers = has_strangers  # Strangers store what their own runs have made, whatever the outcomes say.
         self.is_random = rng.random() < 0.6
+        self.padding = PADDINGS[seed % len(PADDINGS)]
         Journal.draw = lambda: rng.randrange(1000) if self.is_random else 0
         self.now = 100.0
         self.log = [({"number": 1, "version": 1, "due": True}, b"")]
@@ -191,7 +190,7 @@ class World:
 
     def entry(self, machine):
         self.names += 1
-        return machine.codec.encode_call(self.rng.choice(["add"] * 5 + ["stamp"]), (self.names, self.rng.choice([0, 0, 0, -1, 2000])), {})
+        return machine.codec.encode_call(self.rng.choice(["add"] * 5 + ["stamp"]), (self.names, self.rng.choice([0, 0, 0, 0, RAISES, SPOILS, 2000])), {})
 
     def append(self, data):
         self.log.append(({"number": len(self.log) + 1, "time_ms": int(self.now * 1000), "due": self.rng.random() < 0.1}, data))
@@ -213,19 +212,21 @@ class World:
             self.horizon = len(self.log)
 
     def see(self, result):
-        if isinstance(result.error, edgeraft.Error):
+        if result.error is None:
+            self.seen.append(list(result.value[0]))
+        elif getattr(result.error, "code", "") == "result_lost":
             self.lost += 1
         else:
-            self.seen.append(list(result.error.args[0] if result.error else result.value[0]))
+            assert isinstance(result.error, (ValueError, edgeraft.StateError)), result.error
 
     def store_as_stranger(self):
         program = Program(self)
         ledger = program.view.ledger
         number = self.rng.randint(self.checkpoint[0], ledger.number)
-        twin = program.machine.copy(State(Text.of(self.checkpoint[1]), int(self.checkpoint[0] > 0)))
-        for step in ledger.steps(self.checkpoint[0], number):
-            program.machine.run(twin, step)
-        self.store(number, program.machine.encode(twin))
+        runner = Runner(program.machine.twin())
+        runner.align(State(Text.of(self.checkpoint[1]), int(self.checkpoint[0] > 0)))
+        runner.run(ledger.steps(self.checkpoint[0], number))
+        self.store(number, runner.baseline.data)
 
     def step(self, pace):
         rng = self.rng
@@ -237,22 +238,21 @@ class World:
     def run(self):
         rng = self.rng
         pace = rng.choice([0.001, 0.01, 0.2])  # The slowest programs are taken for dead.
-        deaths = rng.choice([0, 0.01])
+        deaths = rng.choice([0.002, 0.02])
         for _ in range(600):
             self.step(pace)
             if rng.random() < deaths:
                 self.programs[rng.randrange(len(self.programs))] = Program(self)
             if rng.random() < 0.005:
-                self.programs.pop(rng.randrange(len(self.programs))).record_at_end()
+                self.programs.pop(rng.randrange(len(self.programs))).commit()  # The calls of a dead program may still arrive.
                 self.programs.append(Program(self))
             if rng.random() < 0.01:
                 self.append(self.entry(self.programs[0].machine))
             if self.has_strangers and rng.random() < 0.005:
                 self.store_as_stranger()
         self.is_calm = True
-        self.is_untroubled = pace == 0.001 and not deaths
         for _ in range(20_000):
-            self.step(0.003 if self.is_untroubled else 0.02)
+            self.step(0.02)
             if all(map(self.is_done, self.programs)):
                 return
         raise AssertionError("a call starves, or a step stays open")
@@ -262,25 +262,19 @@ class World:
         is_current = view.ledger.settled == len(self.log) and view.compared == self.checkpoint[0]
         return is_current and not program.calls and program.checkpoints.are_sent()
 
-    def judge(self, may_differ):
+    def judge(self):
         """Returns whether a result has changed."""
         fresh = Program(self)
         states = {hashlib.sha256(program.view.ledger.state.text.data).digest() for program in [*self.programs, fresh]}
         assert len(states) == 1 and not fresh.view.ledger.open, "the programs differ"
-        lines = fresh.view.look("lines", lambda journal: journal.lines, stale=False)
-        assert len({line[0] for line in lines}) == len(lines) == sum(data.startswith(b'{"call"') for _, data in self.log), "a call has not taken effect once"
+        lines = fresh.view.look("lines", lambda journal: journal.lines)
+        calls = [json.loads(data)["args"] for _, data in self.log if data.startswith(b'{"call"')]
+        assert [line[:2] for line in lines] == [[name, at] for at, name in enumerate(name for name, size in calls if size >= 0)], "the calls do not explain the state"
         changed = [line for line in self.seen if line not in lines]
-        assert not changed or (may_differ and self.is_random and self.findings), f"{changed[0]} was seen"
-        assert may_differ or not self.findings, "there is a finding"
+        assert not changed or (self.has_strangers and self.is_random and self.findings), f"{changed[0]} was seen"
+        assert self.has_strangers or not self.findings, "there is a finding"
         assert self.is_random or not self.lost, "a result is lost"
         return bool(changed)
-
-
-def short_of_time(seed):
-    """Returns a patch under which programs have time to check the whole state never, or only now and then."""
-    rng = random.Random(seed)
-    share = rng.choice([0, 0, 0.4])
-    return mock.patch.object(_stray_changes.Baseline, "is_affordable", lambda baseline: rng.random() < share)
 
 
 class TestTurns(unittest.TestCase):
@@ -296,90 +290,23 @@ class TestTurns(unittest.TestCase):
 
 @mock.patch.object(_turns, "DEAD_SECONDS", 2)  # A short run then often takes a program for dead.
 class TestSimulation(unittest.TestCase):
-    def changes(self, *, has_strangers=False, may_differ=False):
+    def changes(self, **troubles):
         changes = 0
         for seed in range(SEEDS):
             with self.subTest(seed=seed), mock.patch.object(_ledger_view, "random", random.Random(seed)):
-                world = World(seed, has_strangers=has_strangers)
+                world = World(seed, **troubles)
                 world.run()
-                changes += world.judge(may_differ and (has_strangers or not world.is_untroubled))
+                changes += world.judge()
         return changes
 
     def test_no_result_changes(self):
         self.assertEqual(self.changes(), 0)
 
-    def test_a_result_of_a_large_state_changes_only_with_a_finding(self):
-        with mock.patch.object(_ledger_view, "LATE_BYTES", 60):
-            self.assertGreater(self.changes(may_differ=True), 0)
-
-    @mock.patch.multiple(_ledger_view, LATE_BYTES=0, PROOF_SECONDS=0)
-    def test_a_stray_change_is_stored_only_with_a_finding(self):
-        stored = 0
-        for seed in range(2 * SEEDS):
-            with self.subTest(seed=seed), mock.patch.object(_ledger_view, "random", random.Random(seed)), short_of_time(seed):
-                world = World(seed, has_strays=True)
-                world.run()
-                lines = json.loads(world.programs[0].view.ledger.state.text.data)["lines"]
-                if STRAY in [line[1] for line in lines]:
-                    self.assertIn("do not explain the state", " ".join(world.findings))
-                    stored += 1
-        self.assertGreater(stored, 0)
-
-    @mock.patch.multiple(_ledger_view, LATE_BYTES=0, PROOF_SECONDS=0)
-    def test_a_clock_or_a_file_that_changes_between_calls_is_no_stray_change(self):
-        for seed in range(2 * SEEDS):
-            with self.subTest(seed=seed), mock.patch.object(_ledger_view, "random", random.Random(seed)), short_of_time(seed):
-                world = World(seed)
-                world.is_random = True
-                Journal.draw = lambda world=world: len(world.log) // 10
-                world.run()
-                world.judge(may_differ=not world.is_untroubled)
-                self.assertNotIn("do not explain the state", " ".join(world.findings))
+    def test_no_stray_change_is_stored_or_shown(self):
+        self.assertEqual(self.changes(has_strays=True), 0)
 
     def test_a_foreign_checkpoint_changes_a_result_only_with_a_finding(self):
-        self.assertGreater(self.changes(has_strangers=True, may_differ=True), 0)
-
-    @mock.patch.object(_ledger_view, "LATE_BYTES", 0)
-    def test_no_outcome_is_due_between_the_arrival_of_a_late_call_and_its_run(self):
-        world = World(1)
-        program = Program(world)
-        view = program.view
-        world.now += 10
-        program.propose()
-        while program.entries:
-            program.propose()
-        while view.ledger.number < len(world.log):
-            program.receive()
-        world.append(view.register_call(b'{"call":"add","args":[1,0]}')[1])
-        view.take(*world.log[-1], world.now)
-        self.assertEqual((len(view.ledger.open), view.to_settle(world.now)), (1, []))
-
-    def test_no_checkpoint_ends_with_an_end_marker(self):
-        world = World(1)
-        program = Program(world)
-        world.now += 10
-        while program.view.ledger.open:
-            program.propose()
-            program.receive()
-        program.view.take({"number": len(world.log) + 1, "due": True}, END_MARKER + b'"gone"}', world.now)
-        program.settle(None)
-        self.assertEqual(program.checkpoints._unsent.number, len(world.log))
-
-    def test_a_late_call_in_a_backup_is_a_finding_also_for_its_own_program(self):
-        with mock.patch.object(_ledger_view, "LATE_BYTES", 0):
-            world = World(1)
-            program = world.programs[0]
-            while not world.seen:
-                world.now += 0.01
-                world.rng.choice([program.call, program.commit, program.receive, program.propose, program.answer] if program.view.ledger.settled else
-                                 [program.receive, program.propose])()
-            program.view.take_checkpoint("restored", 0, State(Text.of(b""), 0), world.now)
-            program.entries = []
-            for _ in range(100):
-                world.now += 0.1
-                program.receive()
-                program.propose()
-        self.assertEqual((len(world.findings), program.view.ledger.open), (1, []))
+        self.assertGreater(self.changes(has_strangers=True), 0)
 
 
 if __name__ == "__main__":
