@@ -105,18 +105,30 @@ class Blocks:
     def __init__(self, codec: Codec) -> None:
         self._codec = codec
         self._known: dict[str, list[Block]] = {}  # These are the blocks of the last encoding, by attribute.
+        self._parts: list[Any] = []  # `_data` was joined from these names, containers and blocks.
+        self._data = b""
 
     def encode(self, state: dict[str, Any]) -> bytes:
         """Returns the stored form of a state. Raises TypeError if the state would not come back as it is."""
         long = {name: value for name, value in state.items() if type(value) in MAPPINGS + SEQUENCES and len(value) > MIN_ITEMS}
         if not long:
             self._known = {}
+            self._parts = []
             return self._codec.encode_state(state)
         self._known = {name: _split(value if name in long else [value], self._known.get(name, [])) for name, value in state.items()}
         blocks = list(chain.from_iterable(self._known.values()))
+        if any(block.is_opaque for block in blocks):
+            return self._codec.encode_state(state)
+        # Each read checks a state that has not changed, so that case skips the search for shared values, and the joining.
+        parts = [*state, *long.values(), *(getattr(value, "default_factory", None) for value in long.values()), *blocks]
+        if _differ(parts, self._parts):
+            self._data = self._join(state, long, blocks)
+            self._parts = parts
+        return self._data
+
+    def _join(self, state: dict[str, Any], long: dict[str, Any], blocks: list[Block]) -> bytes:
         mutables = [*long.values(), *chain.from_iterable(block.mutables for block in blocks)]
-        is_shared = len(set(map(id, mutables))) < len(mutables)  # The typed form numbers shared values across the whole state.
-        if is_shared or any(block.is_opaque for block in blocks):
+        if len(set(map(id, mutables))) < len(mutables):  # The typed form numbers shared values across the whole state.
             return self._codec.encode_state(state)
         objects = {name for name, value in long.items() if type(value) is dict and all(block.has_text_keys for block in self._known[name])}
         is_plain = all(block.is_plain for block in blocks) and all(name in objects or type(value) is list for name, value in long.items())
