@@ -59,7 +59,7 @@ func TestPythonClient(t *testing.T) {
 			t.Parallel()
 			withTests := slices.Concat(env, []string{env[0] + ":../../python/tests", "EDGERAFT_TEST_PYTHON=" + strings.Join(python, " ")})
 			tests := lab.Start(t, lab.Command{Name: "the Python " + name, Env: withTests,
-				Args: append(python, "-X", "dev", "-W", "error", "-m", "unittest", "test_locks", "test_types", "test_objects", "test_edits", "test_reads", "test_outcomes", "test_blocks")})
+				Args: append(python, "-X", "dev", "-W", "error", "-m", "unittest", "test_locks", "test_fences", "test_types", "test_objects", "test_edits", "test_reads", "test_outcomes", "test_blocks")})
 			if err := tests.Wait(10 * time.Minute); err != nil {
 				t.Errorf("locks and objects: %v\n%s", err, tests.Log())
 			}

@@ -90,7 +90,8 @@ class Edgeraft:
             lock: Optional[Fence] = None, ephemeral: bool = False, idempotency_key: str = "") -> int:
         """Sets a key and returns the index of the change. The key expires after `ttl` seconds. With `if_index`
         the key must have last changed there (0: be absent). Otherwise the error has the code compare_failed.
-        With `lock`, the code is lock_lost unless that lock is still held. An `ephemeral` key goes when the lock does."""
+        The code is lock_lost unless `lock` is still held, which by default is the lock of the innermost block around the call.
+        `lock=False` asks for no lock. An `ephemeral` key goes when the lock does."""
         return run(self._calls.put(key, value, ttl=ttl, if_index=if_index, lock=lock, ephemeral=ephemeral, idempotency_key=idempotency_key))
 
     def delete(self, key: str, *, if_index: Optional[int] = None, lock: Optional[Fence] = None, idempotency_key: str = "") -> int:
@@ -147,7 +148,8 @@ class Edgeraft:
         return cast(_Object, Proxy(replica, target, run, stale))
 
     def lock(self, name: str, *, ttl: Optional[Duration] = None, wait: Optional[Duration] = None) -> Lock:
-        """Returns a lock for `with`, which waits until no other program has it, or `wait` seconds."""
+        """Returns a lock for `with`, which waits until no other program has it, or `wait` seconds. A change of keys in
+        the block fails with lock_lost once the cluster has taken the lock away."""
         return Lock(self._agent, name, ttl, wait)
 
     def present(self, key: str, value: Value, *, ttl: Optional[Duration] = None, wait: bool = True) -> Presence:

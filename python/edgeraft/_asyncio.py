@@ -9,6 +9,7 @@ from collections.abc import Awaitable, Coroutine
 from typing import Any, Callable, TypeVar
 
 from ._duration import Duration, to_seconds
+from ._fence import outside_blocks
 from ._http import READ_BYTES, left
 from ._lease import Lease, clock
 
@@ -111,7 +112,7 @@ class Asyncio:
         await asyncio.wait(tasks)
 
     def start(self, task: Coroutine[Any, Any, None]) -> Callable[[], object]:
-        return asyncio.ensure_future(task).cancel
+        return outside_blocks(lambda: asyncio.ensure_future(task)).cancel
 
     def place(self) -> tuple[int, int]:
         return os.getpid(), threading.get_ident()

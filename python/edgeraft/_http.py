@@ -13,6 +13,7 @@ import time
 import weakref
 from typing import Any, AsyncIterator, Callable, Coroutine, Dict, Iterator, Optional, TypeVar, cast
 
+from ._fence import outside_blocks
 from ._item import Error, to_error
 from ._lease import Lost, clock
 
@@ -182,7 +183,7 @@ class Blocking:
         return event.wait(None if seconds is None else finite(seconds))
 
     def start(self, task: Coroutine[Any, Any, None]) -> Callable[[], object]:
-        threading.Thread(target=run, args=(task,), daemon=True).start()
+        outside_blocks(threading.Thread(target=run, args=(task,), daemon=True).start)
         return lambda: None  # it ends by itself
 
     place = staticmethod(os.getpid)  # within which events and locks can be shared

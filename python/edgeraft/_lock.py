@@ -16,10 +16,11 @@ import contextlib
 import copy
 import json
 import threading
-from typing import Any, Callable, Union
+from typing import Any, Callable, Literal, Union
 
 from ._agent import AGENT_TIMEOUT, Agent, Query, milliseconds, route
 from ._duration import Duration, to_seconds
+from ._fence import Block, innermost
 from ._http import FIRST_PAUSE, Blocking, run
 from ._item import Error
 from ._lease import LONGEST_WAIT, Lease, clock
@@ -52,11 +53,13 @@ class Tenure:
         self.lease = Lease(self._asked + self._ttl / 2)
         self.lost = self._io.Lost(self.lease)
         self._stop: Callable[[], object] = self._io.start(self._keep_renewing())
+        self.block = Block(self._agent.path, self._name, self.token)
 
     async def end(self) -> None:
         """Stops the renewals, and releases the lock."""
         # The lease ends first, so that forked children see the end before another program can get the lock.
         self.lease.release()
+        self.block.end()
         self._released.set()
         self._stop()
         try:
@@ -192,6 +195,7 @@ class AsyncLock:
         self._wait = to_seconds(wait, "wait")
         # Each process and event loop has its own mutex: a forked child inherits no turn, and loops cannot share events.
         self._mutexes: dict[object, LocalMutex] = {}
+        self._block: Block | None = None  # This is the block of the latest entry.
         self.name = name
         self.token = 0
 
@@ -207,6 +211,7 @@ class AsyncLock:
             mutex.release()
             raise
         mutex.tenure = tenure
+        self._block = tenure.block
         self.lost = tenure.lost
         self.token = tenure.token
         return copy.copy(self)  # The copy keeps this token and this event when the next user has the lock.
@@ -214,7 +219,10 @@ class AsyncLock:
     async def __aexit__(self, *_: object) -> None:
         mutex = self._mutexes.get(self._agent.io.place())
         if mutex is None or mutex.tenure is None:
-            return  # A child leaves the block of its parent, or the lock was released before.
+            # A child leaves the block of its parent, or the lock was released before.
+            if self._block:
+                self._block.leave()
+            return
         tenure = mutex.tenure
         mutex.tenure = None
         try:
@@ -228,7 +236,7 @@ class Lock:
 
     `lost` is set when half of the TTL has passed without a renewal, or when the lock is to move to another device. The program
     must then end its work, because another program may begin after the whole TTL. `token` is the fencing token, which grows with
-    each new holder.
+    each new holder. The token fences the changes of keys in the block, and in the tasks that are created there.
     """
 
     lost: threading.Event
@@ -248,15 +256,17 @@ class Lock:
         run(self._lock.__aexit__(*error))
 
 
-Fence = Union[Lock, AsyncLock]
+Fence = Union[Lock, AsyncLock, Literal[False]]
 
 
-def fenced(lock: Fence | None, ephemeral: bool = False) -> Query:
-    """Returns the parameters of a write that succeeds only while the lock is held."""
-    if lock is None:
+def fenced(agent: Agent, lock: Fence | None, ephemeral: bool = False) -> Query:
+    """Returns the parameters of a write that succeeds only while a lock is held. None stands for the lock of the innermost
+    block, and False for no lock."""
+    fence = innermost(agent.path) if lock is None else lock
+    if fence is None or fence is False:
         if ephemeral:
-            raise ValueError("an ephemeral key goes with a lock: give lock=, or use present()")
+            raise ValueError("an ephemeral key goes with a lock: put it in a lock's block, give lock=, or use present()")
         return {}
-    if not getattr(lock, "token", 0):
-        raise ValueError("lock= takes a lock that was acquired, as in `with er.lock(NAME) as lock`")
-    return {"lock": lock.name, "token": lock.token, "ephemeral": "true" if ephemeral else None}
+    if not getattr(fence, "token", 0):
+        raise ValueError("lock= takes False, or a lock that was acquired, as in `with er.lock(NAME) as lock`")
+    return {"lock": fence.name, "token": fence.token, "ephemeral": "true" if ephemeral else None}
