@@ -4,6 +4,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -106,6 +107,9 @@ func (r call) changes() bool { return r.method != http.MethodGet && !r.reads }
 
 // send returns a successful answer. The caller closes its body.
 func (c *Client) send(ctx context.Context, r call) (*http.Response, error) {
+	if err := c.lockLost(ctx); err != nil {
+		return nil, err
+	}
 	if r.json != nil {
 		body, err := json.Marshal(r.json)
 		if err != nil {
@@ -137,7 +141,7 @@ func (c *Client) send(ctx context.Context, r call) (*http.Response, error) {
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return nil, c.failure(r, err)
+		return nil, c.failure(ctx, r, err)
 	}
 	if resp.StatusCode/100 == 2 {
 		return resp, nil
@@ -155,7 +159,7 @@ func (c *Client) read(ctx context.Context, r call) ([]byte, http.Header, error) 
 	defer resp.Body.Close()
 	body, err := readAnswer(resp)
 	if err != nil {
-		return nil, nil, c.failure(r, err)
+		return nil, nil, c.failure(ctx, r, err)
 	}
 	if len(body) > maxAnswerBytes {
 		return nil, nil, fmt.Errorf("%v: the answer is larger than %d bytes", r, maxAnswerBytes)
@@ -192,7 +196,7 @@ func askWithHeader[T any](ctx context.Context, c *Client, r call) (answer T, hea
 }
 
 // failure converts a transport error to the error that the caller gets.
-func (c *Client) failure(r call, err error) error {
+func (c *Client) failure(ctx context.Context, r call, err error) error {
 	var dial *dialError
 	if errors.As(err, &dial) {
 		return dial
@@ -205,5 +209,5 @@ func (c *Client) failure(r call, err error) error {
 	if r.changes() {
 		return fmt.Errorf("%v: %w: %w", r, ErrInterrupted, err)
 	}
-	return fmt.Errorf("%v: %w", r, ofConnection(err))
+	return fmt.Errorf("%v: %w", r, cmp.Or(c.lockLost(ctx), ofConnection(err)))
 }

@@ -67,7 +67,8 @@ func (c *Client) WithKey(key Key) *Client {
 // Retry returns at once. Only then is the error ErrUnreachable.
 func (c *Client) Retry(ctx context.Context, key Key, change func(ctx context.Context, keyed *Client) error) error {
 	began := cmp.Or(c.firstTry, time.Now())
-	if key == (Key{}) {
+	isNewKey := key == Key{}
+	if isNewKey {
 		var err error
 		if key, err = c.NewKey(ctx); err != nil {
 			return err
@@ -94,6 +95,9 @@ func (c *Client) Retry(ctx context.Context, key Key, change func(ctx context.Con
 			sent = err
 		}
 		if !again || (try == retryTries && !hasDeadline) || !sleep(ctx, max(wait, pause/2)+mathrand.N(pause/2)) {
+			if lost := c.lockLost(ctx); lost != nil && isNewKey && unknown == nil {
+				return lost
+			}
 			if earlier := cmp.Or(unknown, sent); earlier != nil && earlier != err {
 				return fmt.Errorf("%w; a later try: %v", earlier, err)
 			}

@@ -4,7 +4,6 @@ package held
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/app/client/internal/scope"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/raft"
@@ -29,12 +29,17 @@ const (
 
 // ErrLost is the cause of a cancelled context: the lock is lost, or it is to move to another
 // device.
-var ErrLost = errors.New("the lock is lost")
+var ErrLost = scope.ErrLost
 
 // Lock waits for a lock and calls do. The context of do ends after half of the TTL without a
 // renewal. do must return before 80 % of the TTL have passed, because another program may start
 // after the whole TTL. The token grows with each new owner. Lock ignores the options Wait and
 // Address.
+//
+// The context of do, and each one that is derived from it, fences Put, Delete, Txn and Modify: they never commit after
+// the cluster has taken the lock away, and fail with the code api.CodeLockLost. The innermost Lock counts, and
+// client.WithoutFence lifts the fence. If the end of the context interrupts a change, the change may have committed
+// before the loss. Its error is then both ErrLost and client.ErrInterrupted.
 func Lock(ctx context.Context, agent *client.Client, name string, opts client.AcquireOptions, do func(ctx context.Context, token uint64) error) error {
 	opts.Wait = acquireWait
 	for reached := false; ; { // reached: an unreachable agent is an error only before its first answer
@@ -60,7 +65,8 @@ func Lock(ctx context.Context, agent *client.Client, name string, opts client.Ac
 
 // run calls do and renews the lock meanwhile.
 func run(ctx context.Context, agent *client.Client, held api.Lock, tenure *lock.Tenure, do func(context.Context, uint64) error) error {
-	work, lost := context.WithCancelCause(ctx)
+	fenced := scope.With(ctx, &scope.Lock{Socket: agent.Socket(), Name: held.Name, Token: held.Token})
+	work, lost := context.WithCancelCause(fenced)
 	renewals, stop := context.WithCancel(context.WithoutCancel(ctx)) // renewals continue until do returns
 	ended := make(chan struct{})
 	go func() {
