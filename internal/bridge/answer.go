@@ -134,6 +134,7 @@ func endsTerm(code string) bool {
 // commit returns the index of the change. Only correlation data gets an idempotency key: the table of
 // those takes up to 12 MiB on every device.
 func (s *session) commit(ctx context.Context, r *request) (uint64, error) {
+	ctx = client.WithoutFence(ctx) // a program may run its embedded agent with the context of held.Lock
 	agent := s.agent.WithKey(client.Key{Text: r.idempotencyKey()})
 	switch r.level {
 	case levelSet:
