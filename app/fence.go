@@ -29,6 +29,23 @@ func (g *gateway) fenced(ctx context.Context, req *request, command []byte) ([]b
 	return command, g.needLevel(ctx, lock.LevelQueues)
 }
 
+// essenceOfFenced returns what identifies a fenced change under its idempotency key, or nil for the whole command. The
+// fence is left out, because a program that restarts repeats its change with a new token. An ephemeral key has gone
+// with the old token, so its put is another change.
+func (g *gateway) essenceOfFenced(ctx context.Context, req *request, unfenced []byte) ([]byte, error) {
+	if _, isFenced := req.query["lock"]; !isFenced || req.key == "" || req.flag("ephemeral") {
+		return nil, nil
+	}
+	hasLevel := func() bool { return g.Locks.State().Level() >= lock.LevelSubscriptions }
+	// An agent that has just started may know an old level, and would then take a repetition for another change.
+	if !hasLevel() {
+		if err := g.Node.Barrier(ctx); err != nil || !hasLevel() {
+			return nil, readFailure(err)
+		}
+	}
+	return unfenced, nil
+}
+
 // heldLock combines the name of a lock or session with the token in the request, and checks both.
 func (req *request) heldLock(name string) (lock.Held, error) {
 	token, given := req.uint("token")

@@ -72,11 +72,15 @@ func (g *gateway) prepareRead(ctx context.Context, req *request) error {
 
 // commit proposes a command on keys. Outcomes that all such commands share are returned as errors.
 func (g *gateway) commit(ctx context.Context, req *request, command []byte) (envelope.Result, kv.Result, error) {
-	command, err := g.fenced(ctx, req, command)
+	fenced, err := g.fenced(ctx, req, command)
 	if err != nil {
 		return envelope.Result{}, kv.Result{}, err
 	}
-	applied, err := g.submit(ctx, req, command)
+	essence, err := g.essenceOfFenced(ctx, req, command)
+	if err != nil {
+		return envelope.Result{}, kv.Result{}, err
+	}
+	applied, err := g.submitVariant(ctx, req, fenced, essence)
 	if err != nil {
 		return envelope.Result{}, kv.Result{}, err
 	}

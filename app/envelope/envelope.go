@@ -26,6 +26,12 @@ type Adopter interface {
 	Adopt(data []byte, taken raft.Time, e raft.Entry) error
 }
 
+// Fencer is an Inner that refuses a command whose proposer has lost a lock.
+type Fencer interface {
+	// IsFencedOff reports whether a result of Apply is such a refusal.
+	IsFencedOff(result []byte) bool
+}
+
 // App implements the App interface of raft/server. Its methods are for one goroutine, except Keys,
 // RefusesUntil, Room and Knows.
 type App struct {
@@ -116,12 +122,22 @@ func (a *App) applyCommand(c command, e raft.Entry) Result {
 	}
 	e.Data = c.data
 	r.Data = a.inner.Apply(e)
+	if a.leavesKeyUnused(c, r.Data) {
+		return r
+	}
 	a.mu.Lock()
 	a.table.remember(next, r.Data)
 	a.mu.Unlock()
 	a.refusesUntil.Store(0)
 	a.keys.Store(int64(len(a.table.byKey)))
 	return r
+}
+
+// leavesKeyUnused reports whether a variant was fenced off. The next holder of the lock may then make the change under
+// the same key. A repetition with the lost token is refused again, because no token returns.
+func (a *App) leavesKeyUnused(c command, result []byte) bool {
+	inner, isFencer := a.inner.(Fencer)
+	return isFencer && c.essence != nil && a.reached(levelFencedVariants) && inner.IsFencedOff(result)
 }
 
 // Due returns the earlier of two deadlines: the next one of the inner App, and the end of an

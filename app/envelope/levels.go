@@ -21,6 +21,10 @@ const LevelPromises = 6
 // levelVariants is the level from which kindVariant is applied. It equals lock.LevelWorkers.
 const levelVariants = 7
 
+// levelFencedVariants is the level from which a variant that is fenced off leaves its key unused. It equals
+// lock.LevelSubscriptions.
+const levelFencedVariants = 9
+
 // reached reports whether the cluster has reached a level.
 func (a *App) reached(level int) bool {
 	inner, ok := a.inner.(Leveled)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/edgeraft/edgeraft/app/envelope"
+	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
@@ -44,6 +45,9 @@ func (a *App) Apply(e raft.Entry) []byte {
 	a.inner.Apply(e)
 	return []byte{byte(outcome)}
 }
+
+// IsFencedOff implements envelope.Fencer.
+func (a *App) IsFencedOff(result []byte) bool { return kv.IsLockLost(result) }
 
 // Due returns the time of the inner App. No lock expires by cluster time.
 func (a *App) Due() raft.Time { return a.inner.Due() }
