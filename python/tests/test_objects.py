@@ -210,12 +210,13 @@ class TestObjects(ObjectTest):
     def test_a_forked_child_follows_anew(self):
         bank = self.replicate(Bank())
         bank.deposit("ann", 5)
-        child = self.fork()
-        if child == 0:
-            try:
-                os._exit(bank.deposit("ann", 2))
-            finally:
-                os._exit(1)
+        with bank._edgeraft.replica.machine.running():  # Another thread may be in a method at the fork.
+            child = self.fork()
+            if child == 0:
+                try:
+                    os._exit(bank.deposit("ann", 2))
+                finally:
+                    os._exit(1)
         self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 7)
         self.assertEqual(bank.deposit("ann", 1), 8)
 

@@ -1,5 +1,4 @@
 """How outcomes get into the log, and what callers and hooks get of them, against a real agent."""
-import asyncio
 import contextlib
 import json
 import os
