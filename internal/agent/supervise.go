@@ -29,6 +29,7 @@ type managerTask struct {
 	log      *slog.Logger
 	notify   func(state string)
 	deadline time.Duration // of the watchdog; 0 without one
+	embedded bool          // the program may outlive the agent, so only the program can announce its stop
 	// progress returns after the agent has made progress. writing is the duration of the present
 	// write to the card.
 	progress func(context.Context) (writing time.Duration, err error)
@@ -60,6 +61,10 @@ func (t *managerTask) run(ctx context.Context) error {
 	<-ctx.Done()
 	if errors.Is(context.Cause(ctx), errReopen) {
 		t.status("Begins anew")
+		return nil
+	}
+	if t.embedded {
+		t.status("The agent has stopped")
 		return nil
 	}
 	t.notify(daemon.SdNotifyStopping)

@@ -71,6 +71,18 @@ func TestFeed(t *testing.T) {
 	}
 }
 
+func TestOnlyThePackagedAgentAnnouncesItsStop(t *testing.T) {
+	ctx, stop := context.WithCancel(t.Context())
+	stop()
+	for _, embedded := range []bool{false, true} {
+		announced := false
+		m := &managerTask{embedded: embedded, notify: func(state string) { announced = announced || state == "STOPPING=1" }}
+		if err := m.run(ctx); err != nil || announced == embedded {
+			t.Errorf("embedded: %v, announced: %v, error: %v", embedded, announced, err)
+		}
+	}
+}
+
 // TestNotify: messages of the agent reach the socket that the environment names.
 func TestNotify(t *testing.T) {
 	path := filepath.Join(testenv.ShortDir(t), "notify")
