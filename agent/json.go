@@ -1,8 +1,10 @@
 package agent
 
 import (
+	"errors"
 	"fmt"
 
+	"github.com/edgeraft/edgeraft/internal/sys/appstate"
 	"github.com/edgeraft/edgeraft/internal/sys/jsonstate"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -10,21 +12,25 @@ import (
 // JSON returns an App for the state in *state, which it stores as JSON. apply is App.Apply, and changes
 // *state. If state is an Upgrader, it converts itself.
 //
-// Each snapshot is checked. NaN, infinities, strings that are no UTF-8, and basic types in an interface come
-// back as they were. A value that would come back changed is a finding, and is stored when the commands need the
-// room. A state that cannot be encoded, such as a cycle, gets no snapshot, as App.Snapshot describes. A field that
-// a snapshot lacks keeps its first value, unless it has omitempty or omitzero.
+// The state comes back whole, or an error names the field and the cure:
 //
-// Unexported fields and those with `json:"-"` are zero after a restart, so the state must not need them. An
-// unexported field without that tag causes a warning, unless it is a lock, a channel or a function.
+//   - A type with a field that JSON leaves out, such as an unexported one, refuses the start. Locks, unexported
+//     channels and functions, and fields with `json:"-"` are allowed, and are zero after a restart.
+//   - Each snapshot is decoded and compared with the state, so an UnmarshalJSON must change only its receiver. After a
+//     difference the state gets no snapshot, as App.Snapshot describes.
+//   - A stored value that the type has no room for refuses the start, unless the App has a newer version than the snapshot.
+//
+// A field that a snapshot lacks keeps its first value, unless it has omitempty or omitzero.
 func JSON[State any](state *State, apply func(e raft.Entry) []byte) App {
-	return &jsonApp[State]{state, apply, jsonstate.New(state)}
+	return &jsonApp[State]{state: state, apply: apply, codec: jsonstate.New(state)}
 }
 
 type jsonApp[State any] struct {
 	state *State
 	apply func(raft.Entry) []byte
 	codec *jsonstate.Codec[State]
+
+	mayDrop bool // appstate.DropError.Allow sets it, and the next Restore clears it
 }
 
 // Apply implements App.
@@ -43,19 +49,8 @@ func (a *jsonApp[State]) Snapshot() []byte { return mustEncode(a.codec.Encode(a.
 // FirstSnapshot implements appstate.Checked.
 func (a *jsonApp[State]) FirstSnapshot() []byte { return mustEncode(a.codec.EncodeFirst(a.state)) }
 
-// Doubt implements appstate.Checked.
-func (a *jsonApp[State]) Doubt() error { return a.codec.Doubt() }
-
-// Loss implements appstate.Checked.
-func (a *jsonApp[State]) Loss() error { return a.codec.Loss() }
-
 // Grown implements appstate.Checked.
 func (a *jsonApp[State]) Grown() bool { return a.codec.Grown() }
-
-// UnknownField implements appstate.Checked.
-func (a *jsonApp[State]) UnknownField(snapshot []byte) string {
-	return jsonstate.UnknownField[State](snapshot)
-}
 
 // Sums implements appstate.Checked.
 func (a *jsonApp[State]) Sums() map[string]uint64 { return jsonstate.Sums(a.state) }
@@ -69,7 +64,12 @@ func mustEncode(data []byte, err error) []byte {
 
 // Restore implements App.
 func (a *jsonApp[State]) Restore(data []byte) error {
-	if err := a.codec.Decode(data, a.state); err != nil {
+	err := a.codec.Decode(data, a.state, a.mayDrop)
+	a.mayDrop = false
+	if errors.Is(err, jsonstate.ErrDropped) {
+		return &appstate.DropError{Reason: err, Allow: func() { a.mayDrop = true }}
+	}
+	if err != nil {
 		return fmt.Errorf("restore the state: %w", err)
 	}
 	return nil

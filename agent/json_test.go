@@ -3,11 +3,8 @@ package agent_test
 import (
 	"errors"
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/agent"
@@ -27,13 +24,17 @@ func wantError(t *testing.T, err error, parts ...string) {
 	}
 }
 
-func TestStateOfWhichNothingIsStoredIsRefused(t *testing.T) {
+func TestUnexportedFieldRefusesTheStart(t *testing.T) {
 	t.Parallel()
-	app := agent.Versions(agent.JSON(&struct{ total int }{}, nil), nil)
+	var state struct {
+		Last   string
+		nextID int
+	}
+	app := agent.Versions(agent.JSON(&state, nil), nil)
 	_, err := agent.New(agent.Config{App: app, Dir: testenv.ShortDir(t)})
-	wantError(t, err, "state.total", "export")
-	_, err = replicated.Open(t.Context(), client.New("none"), "sum", app, replicated.Options{})
-	wantError(t, err, "state.total", "export")
+	wantError(t, err, "state.nextID", "export", "Upgrade of a new version")
+	_, err = replicated.Open(t.Context(), client.New("none"), "ids", app, replicated.Options{})
+	wantError(t, err, "state.nextID", "export")
 }
 
 // sensor keeps each command as text and as a number, and counts in an interface.
@@ -109,92 +110,42 @@ func TestStateThatCannotBeStoredKeepsItsCommands(t *testing.T) {
 	p.propose("1", "6")
 }
 
-// countingBank has a statistic that JSON does not keep.
-func countingBank() agent.App {
-	var state struct {
-		Sum   int
-		Calls atomic.Int64
-	}
-	return agent.JSON(&state, func(e raft.Entry) []byte {
-		n, _ := strconv.Atoi(string(e.Data)) // other commands add nothing
-		state.Sum += n
-		state.Calls.Add(1)
-		return fmt.Append(nil, state.Sum)
-	})
+// renamedBank is bank after its field was renamed.
+func renamedBank() agent.App {
+	var state struct{ Total int }
+	return agent.JSON(&state, func(raft.Entry) []byte { return fmt.Append(nil, state.Total) })
 }
 
-func TestLossKeepsTheCommandsUntilTheLogNeedsRoom(t *testing.T) {
+// withVersion adds a version that answers v2. It wraps the App, as programs may.
+func withVersion(app agent.App) agent.App {
+	return agent.Versions(ownEncoding{app}, func(raft.Entry) []byte { return []byte("v2") })
+}
+
+func TestRenamedFieldOfASnapshotNeedsAVersion(t *testing.T) {
 	s := newSite(t, 1, 1)
-	s.configs[0].Settings["limits.log_bytes"] = "1MiB"
-	p := s.run(0, countingBank())
-	p.propose("5", "5")
-	before := p.until("a status", func(api.Status) bool { return true }).Storage.Snapshot
-	fill := func(commands int) {
-		for range commands {
-			p.propose(strings.Repeat(" ", 50_000), "5")
-		}
-	}
-	fill(8) // a snapshot falls due
-	if st := p.finding("state_lossy", "state.Calls"); st.Storage.Snapshot != before {
-		t.Errorf("a snapshot at %d has replaced the commands", st.Storage.Snapshot)
-	}
-	fill(40) // twice the log
-	p.snapshot()
-	p.stop()
-	s.run(0, countingBank()).propose("1", "6")
-}
-
-// cached is a state that was right before snapshots were checked.
-type cached struct {
-	mu      sync.Mutex
-	Values  map[string]any
-	Scratch float64 `json:"-"`
-	doubled map[float64]float64
-}
-
-func cachedBank() agent.App {
-	state := &cached{Values: map[string]any{"sum": 0}}
-	return agent.JSON(state, func(e raft.Entry) []byte {
-		state.mu.Lock()
-		defer state.mu.Unlock()
-		n, _ := strconv.ParseFloat(string(e.Data), 64) // other commands add nothing
-		sum := state.Values["sum"].(float64) + n
-		state.Values["sum"] = sum
-		state.Scratch = math.NaN()
-		state.doubled = map[float64]float64{sum: 2 * sum}
-		return fmt.Append(nil, sum)
-	})
-}
-
-func TestStateWithACacheIsStoredAfterAWarning(t *testing.T) {
-	s := newSite(t, 1, 1)
-	var log lockedText
-	s.configs[0].Log = &log
-	p := s.run(0, cachedBank())
+	p := s.run(0, bank(0))
 	p.propose("5", "5")
 	p.snapshot()
-	if text := log.String(); strings.Count(text, "state.doubled") != 1 {
-		t.Errorf("the log does not name the field once:\n%s", text)
-	}
 	p.stop()
-	s.run(0, cachedBank()).propose("1", "6")
+	s.run(0, renamedBank()).failure(`json:"Sum"`)
+	p = s.run(0, bank(0))
+	p.propose("5", "10")
+	p.stop()
+	p = s.run(0, withVersion(renamedBank()))
+	p.until("version 2", func(st api.Status) bool { return st.State.App.Version == 2 })
+	p.propose("", "v2")
 }
 
-type lockedText struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (l *lockedText) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(p)
-}
-
-func (l *lockedText) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
+func TestRestoreInTheLogIsNotUndoneByAnEdit(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.run(0, bank(0))
+	p.propose("5", "5")
+	backup := p.backup()
+	p.propose("-5", "0")
+	p.snapshot() // has no value that the edit drops
+	s.check(p.restore(backup))
+	p.stop()
+	s.run(0, renamedBank()).failure(`json:"Sum"`)
 }
 
 func TestNewFieldKeepsItsFirstValue(t *testing.T) {

@@ -80,35 +80,6 @@ func TestObjectKeepsValuesThatJSONLacks(t *testing.T) {
 	restarted.propose("\xff", `2 [NaN 0] ["nan" "\xff"]`)
 }
 
-func TestProgramWithAnotherStateTakesTheCheckpoint(t *testing.T) {
-	testenv.Slow(t)
-	s := newSite(t, 1, 1)
-	p := s.foundPackaged(0)
-	// Both run in one binary. Only Code shows that they differ, so that the sender's outcome counts.
-	right := s.open(p.socket, bank(0), replicated.Options{Code: "no fee"})
-	wrong := s.open(p.socket, bank(1), replicated.Options{Code: "fee"})
-	right.propose("5", "5")
-	wrong.reported("another state", "command 2", "from a map")
-	p.finding("object_differs", "object o")
-	s.check(wrong.Read(s.ctx, func() {}))
-	wrong.propose("1", "5")
-}
-
-func TestDoubtfulStateIsReportedAndNotStoredEarly(t *testing.T) {
-	s := newSite(t, 1, 1)
-	p := s.foundPackaged(0)
-	old := s.open(p.socket, cachedBank(), replicated.Options{})
-	old.reported("state.doubled", "may stop the next start")
-	old.propose("5", "5")
-	old.Close()
-	restarted := s.open(p.socket, cachedBank(), replicated.Options{})
-	if o := p.object(); o.Checkpoint == o.Number {
-		t.Errorf("a checkpoint that was not due has replaced the command: %+v", o)
-	}
-	restarted.propose(strings.Repeat(" ", 20_000), "5")
-	p.until("the checkpoint that is due", func(st api.Status) bool { return st.Objects[0].Checkpoint == 3 })
-}
-
 func TestObjectThatCannotBeStoredKeepsItsCommands(t *testing.T) {
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
@@ -128,8 +99,7 @@ func TestObjectThatCannotBeStoredKeepsItsCommands(t *testing.T) {
 	restarted.propose("1", "2")
 }
 
-func TestObjectWithALossKeepsItsCommandsWhileThereIsRoom(t *testing.T) {
-	testenv.Slow(t)
+func TestObjectWithALossKeepsItsCommands(t *testing.T) {
 	type event struct {
 		time.Time
 		V int
@@ -144,21 +114,14 @@ func TestObjectWithALossKeepsItsCommandsWhileThereIsRoom(t *testing.T) {
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	old := s.open(p.socket, events(), replicated.Options{})
-	old.propose("", "1")
+	old.propose(strings.Repeat(" ", 20_000), "1") // a checkpoint falls due
 	old.reported("state.Last.V", `json:"-"`)
 	p.finding("object_stopped", "state.Last.V")
-	large := strings.Repeat(" ", 60_000)
-	old.propose(large, "2") // a checkpoint falls due
 	old.Close()
-	s.open(p.socket, events(), replicated.Options{}).Close() // Open stores what is due
-
-	restarted := s.open(p.socket, events(), replicated.Options{})
-	for n := range 80 { // more than an object has room for
-		restarted.propose(large, fmt.Sprint(n+3))
-	}
+	s.open(p.socket, events(), replicated.Options{}).propose("", "2")
 }
 
-func TestDifferenceIsReportedOnce(t *testing.T) {
+func TestProgramWithAnotherStateThanTheCheckpointStops(t *testing.T) {
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	state := &account{}
@@ -174,23 +137,15 @@ func TestDifferenceIsReportedOnce(t *testing.T) {
 		return state.withFee(1)(e)
 	}
 	wrong := s.open(p.socket, agent.JSON(state, apply), replicated.Options{})
-	for sum := 1; sum <= 3; sum++ {
-		at, err := p.socket.Append(s.ctx, "o", 1, []byte("1"))
-		s.check(err)
-		<-applying
-		err = p.socket.StoreCheckpoint(s.ctx, "o", at.Position, fmt.Appendf(nil, `{"Sum":%d}`, sum))
-		stored <- struct{}{}
-		s.check(err)
-		p.until("the state of the checkpoint", func(api.Status) (taken bool) {
-			s.check(wrong.ReadStale(func() { taken = state.Sum == sum }))
-			return taken
-		})
-	}
-	wrong.reported("another state")
-	wrong.Close()
-	if len(wrong.reports) > 0 {
-		t.Errorf("a further report: %v", <-wrong.reports)
-	}
+	at, err := p.socket.Append(s.ctx, "o", 1, []byte("5"))
+	s.check(err)
+	<-applying
+	err = p.socket.StoreCheckpoint(s.ctx, "o", at.Position, []byte(`{"Sum":5}`))
+	close(stored)
+	s.check(err)
+	wantError(t, wrong.Wait(s.ctx), "another state", "command 2", "from a map")
+	p.finding("object_differs", "object o")
+	s.open(p.socket, bank(0), replicated.Options{}).propose("1", "6")
 }
 
 // upgradeFails is a state whose second version panics.

@@ -1,7 +1,6 @@
 package agent_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -36,20 +35,6 @@ type ownEncoding struct{ agent.App }
 var sealedBanks = map[string]func(fee int) agent.App{
 	"large":        largeBank,
 	"own encoding": func(fee int) agent.App { return ownEncoding{largeBank(fee)} },
-	"unexported field": func(fee int) agent.App {
-		var state struct {
-			account
-			calls int
-		}
-		return agent.JSON(&state, func(e raft.Entry) []byte { state.calls++; return state.withFee(fee)(e) })
-	},
-	"lossy": func(fee int) agent.App {
-		var state struct {
-			account
-			Last any
-		}
-		return agent.JSON(&state, func(e raft.Entry) []byte { state.Last = account{}; return state.withFee(fee)(e) })
-	},
 }
 
 func (s *site) refused(c *client.Client, app replicated.App, options replicated.Options, parts ...string) {
@@ -130,14 +115,26 @@ func TestRenamedFieldIsRefused(t *testing.T) {
 	s.refused(p.socket, agent.JSON(&state, func(raft.Entry) []byte { state.Total++; return nil }), replicated.Options{Code: "new"}, "state.Total")
 }
 
-func TestRenamedFieldOfACheckpointIsAFinding(t *testing.T) {
+func TestRemovedFieldIsRefused(t *testing.T) {
+	testenv.Slow(t)
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	s.depositTwice(p.socket, largeBank(0), "old").Close()
+	var state struct{ Padding string }
+	s.refused(p.socket, agent.JSON(&state, func(raft.Entry) []byte { return nil }), replicated.Options{Code: "new"}, "a field that this program lacks")
+}
+
+func TestRenamedFieldOfACheckpointNeedsAVersion(t *testing.T) {
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	s.depositTwice(p.socket, bank(0), "old").Close()
-	var state struct{ Total int }
-	s.open(p.socket, agent.JSON(&state, func(raft.Entry) []byte { return nil }), replicated.Options{Code: "new"}).Close()
-	p.finding("object_unsure", `json:"Sum"`)
-	s.open(p.socket, bank(0), replicated.Options{Code: "old"}).propose("5", "15")
+	_, err := replicated.Open(s.ctx, p.socket, "o", renamedBank(), replicated.Options{Code: "new"})
+	wantError(t, err, `json:"Sum"`, "agent.Versions")
+	p.finding("object_stopped", `json:"Sum"`)
+	old := s.open(p.socket, bank(0), replicated.Options{Code: "old"})
+	old.propose("5", "15")
+	old.Close()
+	s.open(p.socket, withVersion(renamedBank()), replicated.Options{}).propose("", "v2")
 }
 
 func TestCloseEndsTheWaitForAnAgent(t *testing.T) {
@@ -291,17 +288,15 @@ func TestStaleStartIsRefusedWithoutALeader(t *testing.T) {
 	s.refused(a.socket, largeBank(1), replicated.Options{Stale: true}, "state.Sum")
 }
 
-func TestProgramsThatRanSideBySideStartAgain(t *testing.T) {
+func TestReplayThatCannotBeCheckedIsRefused(t *testing.T) {
 	testenv.Slow(t)
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
-	s.depositTwice(p.forgetful(), bank(0), "own").Close()
-	const other = "00000001.00000000.00000000.00000000.00000000"
-	s.check(p.socket.HandOver(s.ctx, "o", client.Handover{Build: other, At: api.Position{Lineage: p.object().Lineage, Number: 3}, Has: api.HasNoTime}))
-	restarted := s.open(p.socket, bank(0), replicated.Options{Code: "own"})
-	restarted.reported("unchecked")
-	p.finding("object_unsure", "commands 2 to 3")
-	restarted.propose("5", "15")
+	s.open(p.socket, bank(0), replicated.Options{}).Close()
+	p.depositByCurl()
+	const unknown = "00000000.00000000.00000000.00000000.00000000"
+	s.check(p.socket.HandOver(s.ctx, "o", client.Handover{Build: unknown, At: api.Position{Lineage: p.object().Lineage, Number: 2}, Has: api.HasNoTime}))
+	s.refused(p.socket, bank(0), replicated.Options{}, "cannot be compared", "Options.Code", "EDGERAFT_REPLAY=o:2")
 }
 
 func TestNewFieldOfALargeStateIsStored(t *testing.T) {
@@ -320,38 +315,5 @@ func TestNewFieldOfALargeStateIsStored(t *testing.T) {
 		if state.Since != 1 {
 			t.Errorf("at start %d, the field is %d", start, state.Since)
 		}
-	}
-}
-
-// unsorted encodes its state in another way each time.
-type unsorted struct {
-	agent.App
-	suffix    string // after the JSON
-	snapshots int
-}
-
-func (u *unsorted) Snapshot() []byte {
-	u.snapshots++
-	return fmt.Appendf(nil, `{"Noise":"%p %d",%s%s`, u, u.snapshots, u.App.Snapshot()[1:], u.suffix)
-}
-
-func (u *unsorted) Restore(data []byte) error {
-	return u.App.Restore(bytes.TrimSuffix(data, []byte(u.suffix)))
-}
-
-func TestUnsteadySnapshotStopsOnlyOtherCode(t *testing.T) {
-	testenv.Slow(t)
-	for name, suffix := range map[string]string{"JSON": "", "other bytes": "!"} {
-		t.Run(name, func(t *testing.T) {
-			s := newSite(t, 1, 1)
-			p := s.foundPackaged(0)
-			program := func() agent.App { return &unsorted{App: largeBank(0), suffix: suffix} }
-			s.depositTwice(p.socket, program(), "old").Close()
-			s.refused(p.socket, program(), replicated.Options{Code: "new"}, "state is not")
-			restarted := s.open(p.socket, program(), replicated.Options{Code: "old"})
-			restarted.reported("cannot be checked")
-			p.finding("object_unsure", "cannot be checked")
-			restarted.propose("5", "15")
-		})
 	}
 }

@@ -42,17 +42,6 @@ func (v *versions) ApplyVersion(version int, e raft.Entry) []byte { return v.app
 // FirstSnapshot implements appstate.Checked.
 func (v *versions) FirstSnapshot() []byte { return appstate.FirstSnapshot(v.App)() }
 
-// Doubt implements appstate.Checked.
-func (v *versions) Doubt() error { return appstate.Doubt(v.App) }
-
-// Loss implements appstate.Checked.
-func (v *versions) Loss() error { return appstate.Loss(v.App) }
-
-// UnknownField implements appstate.Checked.
-func (v *versions) UnknownField(snapshot []byte) string {
-	return appstate.UnknownField(v.App, snapshot)
-}
-
 // Grown implements appstate.Checked.
 func (v *versions) Grown() bool { return appstate.Grown(v.App) }
 

@@ -50,7 +50,7 @@ func TestEditedGoPrograms(t *testing.T) {
 	}
 	builds := []counterBuild{edited("", "", 1), edited("counter: ", "rebuilt: ", 1), edited("step   = 1", "step = 10", 10)}
 	wayOut := regexp.MustCompile(`EDGERAFT_REPLAY=\S+`)
-	for seed, kind := range []string{"small", "large", "cached"} {
+	for seed, kind := range []string{"small", "large"} {
 		random := rand.New(rand.NewPCG(uint64(seed), 1))
 		seen := 0
 		last := builds[0]
@@ -67,9 +67,7 @@ func TestEditedGoPrograms(t *testing.T) {
 			differs := kind != "small" && b.step != last.step
 			for round := 0; wayOut.MatchString(log); round++ {
 				refusals++
-				isFirst := round == 0 && (unrecorded || differs)
-				followsSeal := round == 1 && kind == "cached" && unrecorded && differs
-				if !isFirst && !followsSeal {
+				if round > 0 || !(unrecorded || differs) {
 					t.Fatalf("%s, run %d is refused without a reason: %s", kind, run, log)
 				}
 				if random.IntN(2) == 0 {

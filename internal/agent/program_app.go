@@ -4,12 +4,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/sys/appstate"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
@@ -92,8 +92,7 @@ func (p *Program) beside(inner lock.Inner) lock.Inner {
 }
 
 // reset returns to the first state.
-func (a *programApp) reset(log *slog.Logger) error {
-	a.snapshots.log = log
+func (a *programApp) reset() error {
 	if err := a.replace(1, a.first, func() error { return nil }); err != nil {
 		return fmt.Errorf("App.Restore refuses the first App.Snapshot: %w", err)
 	}
@@ -107,7 +106,12 @@ func (a *programApp) replace(version int, data []byte, inner func() error) error
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	old, unstorable := a.snapshot()
-	err := a.app.Restore(data)
+	err := appstate.Restore(a.app, data, version < a.newest)
+	if _, drops := errors.AsType[*appstate.DropError](err); drops {
+		// The log may have a restore that succeeded before an edit. Merely to refuse it now would change the past.
+		a.failed = err
+		return err
+	}
 	if err == nil {
 		if err = inner(); err != nil && unstorable != nil {
 			a.failed = fmt.Errorf("the App cannot return to its state after a failed restore: %w", unstorable)
@@ -120,7 +124,6 @@ func (a *programApp) replace(version int, data []byte, inner func() error) error
 		return err
 	}
 	a.snapshots.failure.Store(nil)
-	a.snapshots.loss.Store(nil)
 	a.version.Store(int64(version))
 	a.used.Store(true)
 	a.checks.forget()

@@ -1,10 +1,8 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"log/slog"
 	"sync/atomic"
 
 	"github.com/edgeraft/edgeraft/internal/sys/appstate"
@@ -15,26 +13,18 @@ import (
 // snapshots is what the agent knows about the snapshots of the App.
 type snapshots struct {
 	failure atomic.Pointer[error] // of the last one; nil after a success
-	loss    atomic.Pointer[error] // what the last one changes; nil, or a pointer to nil: nothing
 	owed    atomic.Bool           // one that was to shorten the log has failed
-	doubted atomic.Bool           // the doubt of the App was logged
-	log     *slog.Logger          // nil before the agent runs
 }
 
 // snapshot returns the state of the App. The caller holds mu for writing, because a reader may fill a cache.
 func (a *programApp) snapshot() ([]byte, error) {
 	data, err := appstate.Take(a.app)
-	loss := appstate.Loss(a.app)
-	a.snapshots.loss.Store(&loss)
 	if err != nil {
 		a.snapshots.failure.Store(&err)
 		return nil, err
 	}
 	a.snapshots.failure.Store(nil)
 	a.checks.size.Store(int64(len(data)))
-	if doubt := cmp.Or(appstate.Doubt(a.app), loss); doubt != nil && a.snapshots.log != nil && !a.snapshots.doubted.Swap(true) {
-		a.snapshots.log.Warn("a snapshot may lose a part of the state", "reason", doubt)
-	}
 	return data, nil
 }
 
@@ -44,17 +34,6 @@ func (p *Program) unstorable() error {
 		return nil
 	}
 	if err := p.app.snapshots.failure.Load(); err != nil {
-		return *err
-	}
-	return nil
-}
-
-// loss returns a value that the last snapshot of the App would change, or nil.
-func (p *Program) loss() error {
-	if p == nil {
-		return nil
-	}
-	if err := p.app.snapshots.loss.Load(); err != nil {
 		return *err
 	}
 	return nil

@@ -71,7 +71,7 @@ func runAgentOnce(ctx context.Context, o options) (err error) {
 	cfg := o.config
 	logger := newLogger(cfg.LogLevel, o.stderr, o.env)
 	if o.program != nil { // a recovery may have replaced the log
-		if err := o.program.app.reset(logger); err != nil {
+		if err := o.program.app.reset(); err != nil {
 			return fmt.Errorf("start the agent: %w", err)
 		}
 	}

@@ -12,18 +12,14 @@
 // # State checksums
 //
 // Before Propose returns, it hands the outcome to the agent (handover.go). For a state of up to 64 KiB that
-// survives a snapshot unchanged, that is the state itself, so no later start replays the command. For any
+// can be stored, that is the state itself, so no later start replays the command. For any
 // other state it is a state checksum, which the source and the protocol call a seal (seal.go). It covers each
 // field separately, unless the App has its own Snapshot. The checksums of a large state may take only a fifth
 // of the time, and up to 2 s at once, so they can lag until Close.
 //
-// A starting program replays the commands since the checkpoint, and compares the fields that both programs
-// have with the newest state checksum (replay.go). If they differ, it asks the running programs for their
+// A starting program replays the commands since the checkpoint, and compares its fields
+// with the newest state checksum (replay.go). If one differs or is missing, it asks the running programs for their
 // state, and fails with ErrEdited if none answers.
-//
-// One state can have different checksums if its JSON is written in map order, if its snapshot is not JSON, or in
-// a field whose name ends with Cache or Memo. An unchanged program continues after such a difference, and calls
-// Options.Report. Except for a Cache field, it also reports object_unsure.
 //
 // # Code checksums
 //
@@ -35,12 +31,10 @@
 //
 // A program that sets Options.Code has changed if that name differs. A program from a clean Git commit has changed
 // if the commit differs. Any other program has changed if its binary differs, and it either runs on the same device
-// or was built with the same compiler, platform and flags. A changed program gets ErrEdited. If the state has a warning
-// or finding, the earlier code may have to start twice: once for the state checksum, and once for the state.
+// or was built with the same compiler, platform and flags. A changed program gets ErrEdited.
 //
-// These rules cannot always decide for a build that has not run the object before. Such a program waits 3 s for
-// running programs to answer, and so does one that ran beside a changed program. It then replays the commands
-// unchecked and reports object_unsure, because a failover must not depend on other programs.
+// These rules cannot always decide for a build that has not run the object before. Such a program also gets ErrEdited,
+// and so does one that ran beside a changed program. Each first waits 3 s for running programs to answer.
 //
 // # Commands from other senders
 //

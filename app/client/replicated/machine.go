@@ -40,12 +40,11 @@ type machine struct {
 	version  int    // in force at that position
 	caughtUp bool   // since the last checkpoint
 	readable bool   // app has had all that the device had at some time
-	differs  bool   // from a stored checkpoint, which has to replace the state
+	differs  bool   // from a seal or a checkpoint, so it is not handed over, and a new stream replaces it
 	pieces   []byte // of a checkpoint that is not whole yet
 
 	restoredAt    uint64 // the number of the last checkpoint
 	restoredBytes int    // its size
-	unknownField  string // of the checkpoint with which the program has started
 }
 
 func newMachine(app App) (machine, error) {
@@ -113,12 +112,8 @@ func (m *machine) restore(e api.ObjectEvent) (err error) {
 	if m.pieces = nil; e.Number == 0 {
 		state = m.first
 	}
-	if err := m.app.Restore(state); err != nil {
+	if err := appstate.Restore(m.app, state, e.Version < m.newest); err != nil {
 		return fmt.Errorf("restore the checkpoint at %d: %w; run a program that can read this state", e.Number, err)
-	}
-	m.unknownField = ""
-	if !m.readable {
-		m.unknownField = appstate.UnknownField(m.app, state)
 	}
 	m.at = api.Position{Lineage: e.Lineage, Number: e.Number}
 	m.version = e.Version

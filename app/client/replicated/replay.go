@@ -55,10 +55,7 @@ func review(found api.Writers, upTo uint64, own build, accepted uint64) past {
 			wasAmongThem = wasAmongThem || kinship == sameSource
 		}
 	}
-	switch {
-	case wasAmongThem && p.kinship == changedSource: // programs that ran side by side must not lock each other out
-		p.kinship = unknownSource
-	case wasAmongThem: // this code has applied those commands before, and nothing says that the others differ
+	if wasAmongThem && p.kinship == unknownSource { // this code was in force for those commands, beside builds for other platforms
 		p.kinship = sameSource
 	}
 	return p
@@ -79,22 +76,21 @@ func acceptedIn(setting, name string) (uint64, error) {
 	return 0, nil
 }
 
-// planReplay finds the seal that the replay must match. It fails if other code has sent commands whose outcome
-// nobody has recorded.
+// planReplay finds the seal that the replay must match. It fails if other code may have sent commands whose
+// outcome nobody has recorded.
 func (o *Object) planReplay(ctx context.Context) error {
 	accepted, err := acceptedIn(os.Getenv(replayVariable), o.name)
 	if err != nil {
 		return err
 	}
-	stale := !o.isOpened()
-	found, err := o.writers(ctx, stale)
+	found, err := o.writers(ctx, !o.isOpened())
 	if err != nil {
 		return fmt.Errorf("read its writers: %w", err)
 	}
 	upTo := found.Object.Number
 	judge := func(found api.Writers) past { return review(found, upTo, o.build, accepted) }
 	p := judge(found)
-	if p.kinship == changedSource || (p.kinship == unknownSource && !stale) {
+	if p.kinship != sameSource {
 		found, err = o.askOthers(ctx, upTo, false, func(found api.Writers) bool { return judge(found).kinship == sameSource })
 		if err != nil {
 			return fmt.Errorf("ask for the outcome of %s, which another build may have sent: %w", commandsAfter(p.covered, upTo), err)
@@ -102,18 +98,16 @@ func (o *Object) planReplay(ctx context.Context) error {
 		p = judge(found)
 	}
 	unrecorded := fmt.Sprintf("the outcome of %s was not recorded, as after a power cut or a kill under full load", commandsAfter(p.covered, upTo))
-	if p.kinship == changedSource {
+	switch p.kinship {
+	case changedSource:
 		return o.refuseReplay(unrecorded+", and another build of the program ran then", upTo)
+	case unknownSource:
+		return o.refuseReplay(unrecorded+", and a build ran then that cannot be compared with this one. Set Options.Code in all builds to avoid this", upTo)
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if p.kinship == unknownSource && !stale {
-		o.noteUnsure(fmt.Errorf("%s: %s. The replay goes unchecked, though another build ran then. If that had another Apply, check the state. "+
-			"Set Options.Code, so that builds can be compared", o.name, unrecorded))
-	}
 	if p.sealed.Number > o.passed {
 		o.sealed = p.sealed
-		o.sealKinship = o.build.kinship(parseBuild(p.sealed.Build), p.sealed.Device == found.Self)
 		o.machine.differs = o.machine.at.Number > p.sealed.Number // after a stale start, the replay begins anew
 	}
 	o.accepted = accepted
@@ -213,7 +207,7 @@ func (o *Object) checkSeal(ctx context.Context) error {
 		return fmt.Errorf("ask for the state after command %d: %w", number, err)
 	}
 	if !isStored(found) {
-		return o.halt(o.refuseReplay(fmt.Sprintf("after %s, %s is not as their callers saw it. Its declaration or Apply was edited, Apply does not do the "+
+		return o.halt(o.refuseReplay(fmt.Sprintf("after %s, %s is not as their callers saw it. Its declaration or Apply was edited, Apply or Snapshot does not do the "+
 			"same each time, or other code has changed it, which only a cache with `json:\"-\"` may", commandsAfter(o.machine.restoredAt, number), field), found.Object.Number))
 	}
 	o.mu.Lock()
@@ -222,30 +216,14 @@ func (o *Object) checkSeal(ctx context.Context) error {
 	return errFollowAnew
 }
 
-// passSeal ends the wait for the seal, or names a field that differs from it. The same source gets the benefit of the
-// doubt for a part that may vary.
+// passSeal ends the wait for the seal, or names a field that differs from it.
 func (o *Object) passSeal() (field string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	m := &o.machine
-	var differing []string
-	var own sums
 	if m.restoredAt < o.sealed.Number { // or a checkpoint has replaced those commands
-		own = m.sums()
-		differing = own.differing(o.sealed.Seal, o.sealed.Version < m.newest)
-	}
-	for _, name := range differing {
-		if o.sealKinship == changedSource || !(mayVary(name) || m.isUnsteady(own, name)) {
-			return fieldOf(name)
-		}
-	}
-	for _, name := range differing {
-		reason := fmt.Errorf("the replay of %s cannot be checked, because %s has another checksum than its callers had, and may have "+
-			"several for one state. Look whether the state is right. Encode equal states as equal bytes, as agent.JSON does, and give a cache `json:\"-\"`", o.name, fieldOf(name))
-		if isCache(name) && o.sealKinship == sameSource {
-			o.queue(reason)
-		} else {
-			o.noteUnsure(reason)
+		if field := m.sums().differing(o.sealed.Seal, o.sealed.Version < m.newest); field != "" {
+			return field
 		}
 	}
 	o.passed = o.sealed.Number
@@ -258,21 +236,17 @@ func (o *Object) passSeal() (field string) {
 func (o *Object) isChecked() bool { return o.machine.caughtUp && o.sealed.Number == 0 }
 
 // answer takes up the wish of a starting program once the App has that command, and tells whether a checkpoint is
-// due for it. One that may lose a part of the state needs a wish for the whole, because the starting program may be
-// the corrected one. With a known loss, a person must also have started this program for it. The caller holds mu.
-func (o *Object) answer() (due, forced bool) {
+// due for it. The caller holds mu.
+func (o *Object) answer() (due bool) {
 	wanted := o.wanted
 	if wanted == nil || !o.isChecked() || o.machine.at.Number < wanted.Number {
-		return false, false
+		return false
 	}
 	o.wanted = nil
 	leavesItToSender := o.ledger.hasRival && o.seen.Load() == 0
 	if o.machine.restoredAt >= wanted.Number || leavesItToSender {
-		return false, false
+		return false
 	}
-	if wanted.Due {
-		return true, o.wantedAtStart
-	}
-	o.handover.asked = true
-	return !o.doubted, false
+	o.handover.asked = o.handover.asked || !wanted.Due
+	return true
 }

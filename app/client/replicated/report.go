@@ -1,13 +1,10 @@
 package replicated
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
-
-	"github.com/edgeraft/edgeraft/internal/sys/appstate"
 )
 
 const (
@@ -28,7 +25,6 @@ type finding int
 const (
 	none       finding = iota
 	unstorable         // its state gets no checkpoint
-	lossy              // a checkpoint changes a value of its state
 	earlierRun         // perhaps that it has stopped
 )
 
@@ -44,41 +40,6 @@ func (o *Object) queue(err error) {
 	if len(o.reports) < maxReports {
 		o.reports = append(o.reports, err)
 		o.wake()
-	}
-}
-
-// noteUnsure reports that the Object goes on although its state may not be what callers saw. The caller holds mu.
-func (o *Object) noteUnsure(reason error) {
-	o.unsure = cmp.Or(o.unsure, reason)
-	o.queue(reason)
-}
-
-// noteUnknownField is for a caller that holds mu.
-func (o *Object) noteUnknownField() {
-	if field := o.machine.unknownField; field != "" {
-		o.noteUnsure(fmt.Errorf("the stored state of %s has the field %q, which this program lacks, so the next checkpoint drops its value. "+
-			"If the field was renamed, give it the tag `json:%[2]q`", o.name, field))
-	}
-}
-
-// tellUnsure makes the first reason of noteUnsure a finding, before this program's record replaces the evidence.
-func (o *Object) tellUnsure(ctx context.Context) error {
-	if o.unsure == nil {
-		return nil
-	}
-	if err := o.agent.ReportUnsure(ctx, o.name, fmt.Sprintf("%.*s", maxReason, o.unsure)); isPassing(err) {
-		return err
-	}
-	o.unsure = nil // after a refusal for good, the report has to do
-	return nil
-}
-
-// noteDoubt reports the first doubt of the App. The caller holds mu.
-func (o *Object) noteDoubt() {
-	if doubt := appstate.Doubt(o.machine.app); doubt != nil && !o.doubted {
-		o.doubted = true
-		o.queue(fmt.Errorf("a checkpoint of %s may lose a part of the state: %w. "+
-			"Until that is corrected, the state is stored only when a checkpoint is due, so an edit of Apply may stop the next start", o.name, doubt))
 	}
 }
 
@@ -110,8 +71,6 @@ func (o *Object) dueFinding() finding {
 		return o.told
 	case o.ledger.failed != nil:
 		return unstorable
-	case o.ledger.loss != nil:
-		return lossy
 	}
 	return none
 }
@@ -122,7 +81,7 @@ func (o *Object) tell(ctx context.Context) error {
 	for {
 		o.mu.Lock()
 		halted := o.halted
-		reason := cmp.Or(o.ledger.failed, o.ledger.loss)
+		reason := o.ledger.failed
 		due := o.dueFinding()
 		news := due != o.told
 		moved := o.moved
@@ -150,15 +109,10 @@ func (o *Object) tellFinding(ctx context.Context, due finding, reason error) boo
 	ctx, cancel := context.WithTimeout(ctx, tellTimeout)
 	defer cancel()
 	var err error
-	switch due {
-	case unstorable:
+	if due == unstorable {
 		reason = fmt.Errorf("the object %s goes on without checkpoints until a command or corrected code removes this: %w", o.name, reason)
 		err = o.tellStopped(ctx, reason)
-	case lossy:
-		reason = fmt.Errorf("the object %s goes on, but a checkpoint changes a value: %w. "+
-			"Its commands are kept while there is room", o.name, reason)
-		err = o.tellStopped(ctx, reason)
-	default:
+	} else {
 		err = o.agent.ClearStopped(ctx, o.name, false)
 	}
 	if isPassing(err) || (err != nil && ctx.Err() != nil) {

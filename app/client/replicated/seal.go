@@ -1,11 +1,11 @@
 package replicated
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/sys/appstate"
@@ -18,16 +18,6 @@ const (
 	nameDigits  = fieldDigits + 2
 	partDigits  = nameDigits + 8
 	maxParts    = api.MaxSealBytes / partDigits
-)
-
-// rawForm is that of a snapshot which is no JSON.
-const rawForm = "bytes"
-
-// Up to steadyTries snapshots, within steadyTime, show whether an App encodes one state in several ways. A map of two
-// keys has its other order only once in eight times.
-const (
-	steadyTries = 200
-	steadyTime  = 5 * time.Second
 )
 
 // sums has the checksums of the parts of a state. A name ends with a space and the form of the part.
@@ -43,30 +33,11 @@ func (m *machine) sums() sums {
 		return nil
 	}
 	sum, isJSON := jsonstate.SumOfSnapshot(state)
-	form := rawForm
+	form := "bytes"
 	if isJSON {
 		form = "json"
 	}
 	return sums{fmt.Sprintf("state %d %s", m.newest, form): sum}
-}
-
-// mayVary reports whether a part may differ between two runs of a right program. gob numbers its types in the order of
-// their first use, and reads may fill a cache.
-func mayVary(name string) bool {
-	return strings.HasSuffix(name, " "+rawForm) || isCache(name) || strings.HasSuffix(strings.ToLower(fieldOf(name)), "memo")
-}
-
-func isCache(name string) bool { return strings.HasSuffix(strings.ToLower(fieldOf(name)), "cache") }
-
-// isUnsteady reports whether a part that the program encodes itself has different sums for one state.
-func (m *machine) isUnsteady(first sums, name string) bool {
-	began := time.Now()
-	for try := 0; strings.HasSuffix(name, "json") && try < steadyTries && time.Since(began) < steadyTime; try++ {
-		if m.sums()[name] != first[name] {
-			return true
-		}
-	}
-	return false
 }
 
 func fieldOf(name string) string {
@@ -103,10 +74,9 @@ func (s sums) seal() []byte {
 	return seal
 }
 
-// differing names the parts that a seal has otherwise. Fields may be added or removed. Both at once may be a renamed
-// field, which cannot be compared any more than one with another form. Those count as different, unless a new version
-// explains them.
-func (s sums) differing(seal string, isUpgraded bool) (names []string) {
+// differing names a part that a seal has otherwise, or returns "". A program may add fields. A field that it lacks, or has
+// in another form, cannot be compared, and counts as different unless a new version explains it.
+func (s sums) differing(seal string, isUpgraded bool) string {
 	digits := fieldDigits
 	if isUpgraded {
 		digits = nameDigits
@@ -115,19 +85,19 @@ func (s sums) differing(seal string, isUpgraded bool) (names []string) {
 	for ; len(seal) >= partDigits; seal = seal[partDigits:] {
 		theirs[seal[:digits]] = append(theirs[seal[:digits]], seal[:partDigits])
 	}
-	var added []string
+	var added string
 	removed := maps.Clone(theirs)
 	for _, name := range slices.Sorted(maps.Keys(s)) {
 		mine := s.part(name)
 		delete(removed, mine[:digits])
 		if others := theirs[mine[:digits]]; others == nil {
-			added = append(added, name)
+			added = cmp.Or(added, fieldOf(name))
 		} else if !slices.Contains(others, mine) {
-			names = append(names, name)
+			return fieldOf(name)
 		}
 	}
 	if len(removed) > 0 && !isUpgraded {
-		return append(names, added...)
+		return cmp.Or(added, "a field that this program lacks") // the seal has only a checksum of its name
 	}
-	return names
+	return ""
 }

@@ -3,7 +3,6 @@ package replicated
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -17,28 +16,9 @@ const (
 	lastRoomPause  = time.Minute
 )
 
-// keptBytes limits the commands that an object keeps in place of a checkpoint with a loss. It is half of their room,
-// because the next checkpoint falls due only after further ones.
-const keptBytes = 2 << 20
-
 func lacksRoom(err error) bool {
 	code := client.Code(err)
 	return code == api.CodeLogFull || code == api.CodeDiskFull || code == api.CodeStateFull
-}
-
-// keepsCommands reports whether a checkpoint that is due can be left out.
-func (o *Object) keepsCommands(ctx context.Context, c *checkpoint) (bool, error) {
-	if c.loss == nil || c.forced {
-		return false, nil
-	}
-	status, err := o.agent.Status(ctx)
-	if err != nil {
-		return false, err
-	}
-	fits := func(found api.Object) bool {
-		return found.Name == o.name && found.CommandBytes+found.CheckpointBytes < keptBytes
-	}
-	return slices.ContainsFunc(status.Objects, fits) && status.State.Bytes+2*keptBytes < status.State.LimitBytes, nil
 }
 
 // isStored reports whether no checkpoint is waiting to be sent. The caller holds mu.
@@ -51,16 +31,7 @@ func (o *Object) store(ctx context.Context) error {
 		if err := o.await(ctx, func() bool { c = o.ledger.unsent; return c != nil && o.sealed.Number == 0 }); err != nil {
 			return err
 		}
-		err := persist(ctx, func() error {
-			keeps, err := o.keepsCommands(ctx, c)
-			if err != nil {
-				return err
-			}
-			if keeps {
-				return nil
-			}
-			return o.agent.StoreCheckpoint(ctx, o.name, c.at, c.state)
-		})
+		err := persist(ctx, func() error { return o.agent.StoreCheckpoint(ctx, o.name, c.at, c.state) })
 		if err != nil && ctx.Err() == nil && client.Code(err) != api.CodeUnknownPosition {
 			o.report(fmt.Errorf("store the checkpoint of %s with %d bytes: %w", o.name, len(c.state), err))
 		}

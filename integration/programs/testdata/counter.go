@@ -28,11 +28,6 @@ type plain struct {
 	Padding string
 }
 
-type cached struct {
-	Sum  int
-	text string
-}
-
 func main() {
 	log.SetPrefix(prefix)
 	kind := os.Args[2]
@@ -40,28 +35,18 @@ func main() {
 	if kind == "large" {
 		state.Padding = strings.Repeat("x", 100_000)
 	}
-	sum := &state.Sum
 	app := agent.JSON(&state, func(raft.Entry) []byte { state.Sum += step; return fmt.Append(nil, state.Sum) })
-	if kind == "cached" {
-		var state cached
-		sum = &state.Sum
-		app = agent.JSON(&state, func(raft.Entry) []byte {
-			state.Sum += step
-			state.text = fmt.Sprint(state.Sum)
-			return []byte(state.text)
-		})
-	}
 	ctx := context.Background()
 	socket := client.New(os.Args[1])
 	object, err := replicated.Open(ctx, socket, kind, app, replicated.Options{})
 	check(err)
 	defer object.Close()
-	check(object.Read(ctx, func() { fmt.Println(*sum) }))
+	check(object.Read(ctx, func() { fmt.Println(state.Sum) }))
 	for _, way := range os.Args[3] {
 		if way == 'c' {
 			_, err := socket.Append(ctx, kind, 1, nil)
 			check(err)
-			check(object.Read(ctx, func() { fmt.Println(*sum) }))
+			check(object.Read(ctx, func() { fmt.Println(state.Sum) }))
 			continue
 		}
 		result, err := object.Propose(ctx, nil)

@@ -107,12 +107,6 @@ func stateUnstorable(f *Facts) []found {
 		"edgeraft propose COMMAND   (one that removes the value; or correct the program, and start it again)")
 }
 
-func stateLossy(f *Facts) []found {
-	return f.when(f.Device.StateLoss != "", "The program on "+f.self()+" has a value that its snapshots do not keep.",
-		"The commands are kept until the log needs the room. After that, a restart changes the value: "+f.Device.StateLoss+".",
-		"edgeraft status   (after you have corrected the program, and started it again)")
-}
-
 func programsDiffer(f *Facts) []found {
 	var with, without []string
 	for _, m := range f.Status.Members {

@@ -25,7 +25,6 @@ func init() {
 		{"programs_differ", apps(one, one, nil), "but not on shed"},
 		{"snapshot_refused", facts(device(func(d *Device) { d.SnapshotRefused = true })), "cannot catch up"},
 		{"state_unstorable", facts(device(func(d *Device) { d.Unstorable = "state.Next is part of a cycle" })), "cannot store its state"},
-		{"state_lossy", facts(device(func(d *Device) { d.StateLoss = "state.Cache has the type sync.Map" })), "do not keep"},
 		{"backup_limit", facts(status(func(s *api.Status) { s.State.App = &api.AppState{Bytes: 25 << 20} })), "25 MiB of 32 MiB"},
 		{"program_stopped", down(Offline{Stopped: "the App panicked at index 7"}), "index 7"},
 	}...)

@@ -1,29 +1,49 @@
-// Package appstate takes the snapshots of a program's App, for the agent inside of that program and for a
+// Package appstate takes and restores the snapshots of a program's App, for the agent inside of that program and for a
 // replicated object.
 //
 // App.Snapshot has no error, so it panics for a state that it cannot store. Unlike a further method, a panic
 // also passes through the types that a program wraps around an App.
 package appstate
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+)
 
 // App is the part of a program's state machine that this package needs.
-type App interface{ Snapshot() []byte }
+type App interface {
+	Snapshot() []byte
+	Restore(data []byte) error
+}
 
-// Checked is an App that knows what its snapshots may lose.
+// Checked is an App that knows the fields of its state.
 type Checked interface {
 	// FirstSnapshot is Snapshot for the state before any command.
 	FirstSnapshot() []byte
-	// Doubt returns a reason to fear that the snapshots so far lose a part of the state, or nil.
-	Doubt() error
-	// Loss returns a value of the last snapshot that comes back changed, or nil.
-	Loss() error
 	// Grown reports whether the last Restore has given a new field its first value.
 	Grown() bool
-	// UnknownField returns the name of a field in a snapshot that Restore drops, or "".
-	UnknownField(snapshot []byte) string
 	// Sums returns checksums of the parts of the state by their names, or nil. See jsonstate.Sums.
 	Sums() map[string]uint64
+}
+
+// DropError is the error of a Restore that would lose a value of the snapshot. Like a panic, it passes through the types
+// that a program wraps around an App.
+type DropError struct {
+	Reason error
+	Allow  func() // lets the next Restore drop such values
+}
+
+// Error implements error.
+func (e *DropError) Error() string { return e.Reason.Error() }
+
+// Restore replaces the state. Only a snapshot of an older version than the App's may have values that the App drops.
+func Restore(app App, snapshot []byte, isOlder bool) error {
+	err := app.Restore(snapshot)
+	if drop, ok := errors.AsType[*DropError](err); ok && isOlder {
+		drop.Allow()
+		return app.Restore(snapshot)
+	}
+	return err
 }
 
 // Take returns a snapshot. After an error only the commands can bring the state back.
@@ -40,34 +60,10 @@ func FirstSnapshot(app App) func() []byte {
 	return app.Snapshot
 }
 
-// Doubt is Checked.Doubt for any App.
-func Doubt(app App) error {
-	if checked, ok := app.(Checked); ok {
-		return checked.Doubt()
-	}
-	return nil
-}
-
-// Loss is Checked.Loss for any App.
-func Loss(app App) error {
-	if checked, ok := app.(Checked); ok {
-		return checked.Loss()
-	}
-	return nil
-}
-
 // Grown is Checked.Grown for any App.
 func Grown(app App) bool {
 	checked, ok := app.(Checked)
 	return ok && checked.Grown()
-}
-
-// UnknownField is Checked.UnknownField for any App.
-func UnknownField(app App, snapshot []byte) string {
-	if checked, ok := app.(Checked); ok {
-		return checked.UnknownField(snapshot)
-	}
-	return ""
 }
 
 // Sums is Checked.Sums for any App.

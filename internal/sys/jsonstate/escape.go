@@ -1,7 +1,6 @@
 package jsonstate
 
 import (
-	"encoding"
 	"encoding/base64"
 	"encoding/json"
 	"math"
@@ -98,23 +97,14 @@ func unsupported(t reflect.Type) bool {
 // isKey reports whether the keys of a map come back from JSON. Package json also takes some others, and changes them.
 func isKey(t reflect.Type) bool {
 	zero := reflect.Zero(t)
-	return t.Kind() == reflect.String || zero.CanInt() || zero.CanUint() || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
+	return t.Kind() == reflect.String || zero.CanInt() || zero.CanUint() || encodes(t)
 }
 
-// tag replaces the content of an interface by a string. Content that cannot come back is a loss of the inspector.
+// tag replaces the content of an interface by a string.
 func tag(r rewriter, v reflect.Value) *fault {
 	t := v.Elem().Type()
-	if v.Type().NumMethod() > 0 {
-		v.SetZero()
-		return nil
-	}
-	if taggable[t.String()] != t {
-		// unescape will see JSON's own types, so those are escaped.
-		var native any
-		if text, err := marshal(v.Interface()); err == nil && json.Unmarshal(text, &native) == nil {
-			v.Set(reflect.ValueOf(&native).Elem())
-		}
-		return r.parts(v)
+	if v.Type().NumMethod() > 0 || taggable[t.String()] != t {
+		return faultf("has the type %s, which JSON does not store; declare the field with its type in place of an interface, %s", t, markCache)
 	}
 	if f := r.parts(v); f != nil {
 		return f

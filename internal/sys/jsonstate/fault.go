@@ -8,6 +8,8 @@ import (
 // maxPath is the length of the longest path in a message. The rest of a longer one is left out.
 const maxPath = 200
 
+const markCache = "or mark a cache with `json:\"-\"`"
+
 // fault is what is wrong with one value of a state. Its path grows while the walk returns.
 type fault struct {
 	path string
@@ -18,7 +20,11 @@ func faultf(format string, args ...any) *fault { return &fault{what: fmt.Sprintf
 
 func (f *fault) Error() string { return "state" + f.path + " " + f.what }
 
+// below returns nil for no fault.
 func (f *fault) below(step string) *fault {
+	if f == nil {
+		return nil
+	}
 	f.path = fmt.Sprintf("%.*s", maxPath, step+f.path)
 	return f
 }

@@ -1,13 +1,13 @@
-// Package jsonstate stores the state of a Go program as JSON, and tells what would not come back.
+// Package jsonstate stores the state of a Go program as JSON, or refuses if it would not come back whole.
 //
 // A state is stored as the bytes of json.Marshal. One with values that JSON lacks is stored as escapedHeader and
-// the JSON of a copy in which those values are escaped. What cannot be encoded even so is an error that names
-// the field.
+// the JSON of a copy in which those values are escaped.
 //
-// A value that is seen to come back changed is a loss. It is stored all the same, because it may be a cache.
-// Unexported fields are a doubt, as is all else that many programs do not notice.
+// Three checks each return an error that names the field and the cure:
 //
-// The program's decoding methods run only in Decode, and only on values that become the state.
+//   - The type must have no field that JSON leaves out (typecheck.go).
+//   - A snapshot must decode to a state that equals the original (compare.go).
+//   - A stored snapshot must have no value that the type drops (dropped.go).
 package jsonstate
 
 import (
@@ -23,79 +23,78 @@ const escapedHeader = "edgeraft-json-1\n"
 
 // Codec encodes and decodes the states of one type. Its methods must not be called at the same time.
 type Codec[State any] struct {
+	flaw  *fault  // of the type
 	first []byte  // the first state; nil if it is unknown
 	maps  [][]int // see omittedMaps
-	loss  error
-	doubt error
 	grown bool
 }
 
 // New returns a Codec for a state.
 func New[State any](first *State) *Codec[State] {
-	t := reflect.TypeFor[State]()
-	c := &Codec[State]{maps: omittedMaps(reflect.ValueOf(first).Elem(), map[reflect.Type]bool{})}
-	if path := findHidden(t, map[reflect.Type]bool{}); path != "" {
-		c.doubt = fmt.Errorf("state%s is unexported, so a restart loses its value; export it, or mark a cache with `json:\"-\"`", path)
+	c := &Codec[State]{
+		flaw: checkType(reflect.TypeFor[State](), map[reflect.Type]bool{}),
+		maps: omittedMaps(reflect.ValueOf(first).Elem(), map[reflect.Type]bool{}),
 	}
 	c.first, _ = marshal(first) // EncodeFirst reports the error
 	return c
 }
 
-// Doubt returns the first reason to fear that a stored state does not come back whole, or nil.
-func (c *Codec[State]) Doubt() error { return c.doubt }
-
-// Loss returns a value of the last encoded state that comes back changed, or nil.
-func (c *Codec[State]) Loss() error { return c.loss }
-
 // Grown reports whether the last decoded state has a first value that its data lacks.
 func (c *Codec[State]) Grown() bool { return c.grown }
 
-// EncodeFirst is Encode for the state before any command. It lets JSON change that state, because programs have
-// always begun with the decoded one, and may rely on its float64 in place of an int.
+// EncodeFirst is Encode for the state before any command. Stored commands may rely on the plain JSON of that state, such
+// as a float64 in place of an int, so it is escaped only if it has no plain JSON.
 func (c *Codec[State]) EncodeFirst(state *State) ([]byte, error) {
-	exact, err := c.Encode(state)
-	data, marshalErr := marshal(state)
-	if marshalErr != nil || storesNothing(reflect.TypeFor[State]()) {
-		c.first = exact
-		return exact, err
+	data, err := c.Encode(state)
+	if err != nil {
+		return nil, err
 	}
-	v := inspect(state)
-	if change := cmp.Or(v.loss, v.escape); change != nil && c.doubt == nil {
-		c.doubt = fmt.Errorf("in the first state, %w", change)
+	if plain, err := marshal(state); err == nil && !bytes.Equal(plain, data) {
+		if err := verify(state, plain); err != nil {
+			return nil, fmt.Errorf("in the initial state, %w", err)
+		}
 	}
 	c.first = data
 	return data, nil
 }
 
-// Encode returns the bytes for Decode. It takes every state that json.Marshal takes, unless the type stores nothing.
+// Encode returns bytes from which Decode makes an equal state.
 func (c *Codec[State]) Encode(state *State) ([]byte, error) {
-	c.loss = nil
-	if t := reflect.TypeFor[State](); storesNothing(t) {
-		return nil, fmt.Errorf("state%s is unexported, and JSON would store nothing at all; export the fields of the state", findHidden(t, map[reflect.Type]bool{}))
+	if c.flaw != nil {
+		return nil, c.flaw
 	}
-	data, err := marshal(state)
-	refused := err != nil
-	if refused {
-		if data, err = marshalEscaped(*state); err != nil {
-			return nil, err
-		}
-	}
-	v := inspect(state)
-	if v.loss != nil {
-		c.loss = v.loss
-	}
-	if v.doubt != nil && c.doubt == nil {
-		c.doubt = v.doubt
-	}
-	if refused || v.escape == nil {
+	if data, err := marshal(state); err == nil && verify(state, data) == nil {
 		return data, nil
 	}
-	escaped, err := marshalEscaped(*state)
+	data, err := marshalEscaped(*state)
+	if err == nil {
+		err = verify(state, data)
+	}
 	if err != nil {
-		c.loss = fmt.Errorf("%w; it cannot be escaped, because %w", v.escape, err)
-		return data, nil
+		return nil, err
 	}
-	return escaped, nil
+	return data, nil
+}
+
+// verify fails unless data decodes to the state. Package json continues after a value that it cannot decode, so the
+// comparison names the field also then.
+func verify[State any](state *State, data []byte) error {
+	restored := new(State)
+	text, escaped := bytes.CutPrefix(data, []byte(escapedHeader))
+	err := unmarshal(text, restored)
+	if escaped {
+		err = cmp.Or(err, unescapeAll(restored))
+	}
+	f := compare(reflect.ValueOf(state), reflect.ValueOf(restored))
+	switch {
+	case f != nil && err != nil:
+		return fmt.Errorf("%w (%.200v)", f, err)
+	case f != nil:
+		return f
+	case err != nil:
+		return fmt.Errorf("state cannot be decoded: %.200v; give that type JSON methods that work both ways, %s", err, markCache)
+	}
+	return nil
 }
 
 func marshalEscaped[State any](state State) ([]byte, error) {
@@ -109,17 +108,31 @@ func marshalEscaped[State any](state State) ([]byte, error) {
 	return append([]byte(escapedHeader), data...), nil
 }
 
-// Decode replaces a state, unless it fails. A field that data lacks gets its first value.
-func (c *Codec[State]) Decode(data []byte, state *State) error {
+// Decode replaces a state, unless it fails. A field that data lacks gets its first value. Without mayDrop, a value in
+// data that State does not keep is an ErrDropped.
+func (c *Codec[State]) Decode(data []byte, state *State, mayDrop bool) error {
 	var restored State // Unmarshal would keep old keys of a map
 	text, escaped := bytes.CutPrefix(data, []byte(escapedHeader))
-	if err := decode(text, escaped, &restored); err != nil {
+	if err := unmarshal(text, &restored); err != nil {
 		return err
+	}
+	kept := text
+	if again, err := marshal(&restored); err == nil && !mayDrop { // after an error, Encode refuses to replace data
+		kept = again
+	}
+	if escaped {
+		if err := unescapeAll(&restored); err != nil {
+			return err
+		}
 	}
 	v := reflect.ValueOf(&restored).Elem()
 	first, firstEscaped := bytes.CutPrefix(c.first, []byte(escapedHeader))
-	c.grown = fillNewFields(v, text, first, firstEscaped)
+	grown := fillNewFields(v, text, first, firstEscaped)
+	if err := checkKept(text, kept, grown); err != nil {
+		return err
+	}
 	makeMaps(v, c.maps)
+	c.grown = grown
 	*state = restored
 	return nil
 }
@@ -130,15 +143,15 @@ func marshal(v any) (data []byte, err error) {
 	return json.Marshal(v)
 }
 
-func decode(text []byte, escaped bool, into any) (err error) {
+// unmarshal is json.Unmarshal, also for a method of the program that panics.
+func unmarshal(text []byte, into any) (err error) {
 	defer catch(&err)
-	if err := json.Unmarshal(text, into); err != nil {
-		return err
-	}
-	if !escaped {
-		return nil
-	}
-	return rewriter{visit: unescape, inPlace: true}.rewrite(reflect.ValueOf(into).Elem())
+	return json.Unmarshal(text, into)
+}
+
+func unescapeAll(state any) (err error) {
+	defer catch(&err)
+	return rewriter{visit: unescape, inPlace: true}.rewrite(reflect.ValueOf(state).Elem())
 }
 
 func catch(err *error) {

@@ -2,12 +2,16 @@ package jsonstate
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
 	"math"
 	"math/big"
+	"net"
 	"net/netip"
+	"net/url"
 	"reflect"
 	"strings"
 	"sync"
@@ -18,9 +22,9 @@ import (
 
 // trip is the outcome of storing and restoring a state.
 type trip struct {
-	data, plain      []byte
-	before, after    string // the state, and the restored one
-	err, loss, doubt error
+	data, plain   []byte
+	before, after string // the state, and the restored one
+	err           error
 }
 
 func travel[State any](state State) (t trip) {
@@ -30,11 +34,9 @@ func travel[State any](state State) (t trip) {
 	}
 	t.plain, _ = json.Marshal(&state) // nil for the states that JSON refuses
 	var restored State
-	t.err = c.Decode(t.data, &restored)
+	t.err = c.Decode(t.data, &restored, false)
 	t.before = fmt.Sprintf("%#v", state)
 	t.after = fmt.Sprintf("%#v", restored)
-	t.loss = c.Loss()
-	t.doubt = c.Doubt()
 	return t
 }
 
@@ -53,7 +55,44 @@ type (
 	}
 	// stamped embeds a time, and has its own encoding.
 	stamped event
+	// streamed has the methods of Go 1.27, and appended has the newer method for text.
+	streamed struct{ n int }
+	appended struct{ text string }
+	// level is an enum without a decoder.
+	level int
+	// forgetful has both methods, and loses a field.
+	forgetful struct{ kept, lost int }
+	// folded has two forms for one value.
+	folded struct{ text string }
+	// indexed rebuilds its index, which shares memory with the list.
+	indexed struct {
+		Items  []inner
+		newest *inner
+	}
+	// ringed has a cycle that its methods keep.
+	ringed struct{ self *ringed }
 )
+
+func (s streamed) MarshalJSONTo(e *jsontext.Encoder) error { return jsonv2.MarshalEncode(e, s.n) }
+func (s *streamed) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	return jsonv2.UnmarshalDecode(d, &s.n)
+}
+func (a appended) AppendText(b []byte) ([]byte, error) { return append(b, a.text...), nil }
+func (a *appended) UnmarshalText(b []byte) error       { a.text = string(b); return nil }
+func (level) MarshalJSONTo(e *jsontext.Encoder) error  { return e.WriteToken(jsontext.String("high")) }
+func (f forgetful) MarshalJSON() ([]byte, error)       { return json.Marshal(f.kept) }
+func (f *forgetful) UnmarshalJSON(b []byte) error      { return json.Unmarshal(b, &f.kept) }
+func (f folded) MarshalText() ([]byte, error)          { return []byte(strings.ToLower(f.text)), nil }
+func (f *folded) UnmarshalText(b []byte) error         { f.text = string(b); return nil }
+func (f folded) Equal(other folded) bool               { return strings.EqualFold(f.text, other.text) }
+func (r *ringed) UnmarshalJSON([]byte) error           { r.self = r; return nil }
+
+func (x *indexed) UnmarshalJSON(data []byte) error {
+	type plain indexed
+	err := json.Unmarshal(data, (*plain)(x))
+	x.newest = &x.Items[len(x.Items)-1]
+	return err
+}
 
 func (failing) MarshalJSON() ([]byte, error)    { return nil, errors.New("no way") }
 func (panicky) MarshalJSON() ([]byte, error)    { panic("boom") }
@@ -63,7 +102,25 @@ func (s stamped) MarshalJSON() ([]byte, error)  { return json.Marshal(s.V) }
 func (s *stamped) UnmarshalJSON(b []byte) error { return json.Unmarshal(b, &s.V) }
 
 func TestStateThatJSONKeepsHasItsBytes(t *testing.T) {
+	items := []inner{{1}, {2}}
+	ring := &ringed{}
+	ring.self = ring
 	for name, got := range map[string]trip{
+		"the methods of Go 1.27":   travel(map[appended][]streamed{{"a"}: {{7}}}),
+		"a method Equal":           travel([]folded{{"Ann"}}),
+		"an index that is rebuilt": travel(indexed{items, &items[1]}),
+		"a cycle that is rebuilt":  travel(ring),
+		"parts of one list":        travel([][]inner{items[:1], items[1:], items[:0]}),
+		"fractions":                travel([]*big.Rat{new(big.Rat), big.NewRat(1, 3)}),
+		"addresses": travel(struct {
+			IP  net.IP
+			Two [2]netip.Addr
+			URL *url.URL
+		}{net.IP{10, 0, 0, 1}, [2]netip.Addr{netip.IPv6Loopback(), netip.IPv6Loopback()}, &url.URL{Host: "a"}}),
+		"the option embed": travel(struct {
+			In   inner          `json:",embed"`
+			Rest map[string]int `json:",embed"`
+		}{inner{1}, map[string]int{"a": 1}}),
 		"a list":           travel([]string{"a", "\ufffd", "\x00", `\ufffd`}),
 		"a stand-in":       travel([]any{standIns[0].stored}),
 		"a set":            travel(map[int]struct{}{1: {}}),
@@ -89,8 +146,8 @@ func TestStateThatJSONKeepsHasItsBytes(t *testing.T) {
 			cache   []int   `json:"-"`
 		}{inner: inner{1}, mu: new(sync.RWMutex), changed: make(chan int), Empty: []int{}, Scratch: math.NaN(), cache: []int{1}}),
 	} {
-		if got.err != nil || got.loss != nil || got.doubt != nil || string(got.data) != string(got.plain) {
-			t.Errorf("%s: %q in place of %q, %v, %v", name, got.data, got.plain, got.err, got.doubt)
+		if got.err != nil || string(got.data) != string(got.plain) {
+			t.Errorf("%s: %q in place of %q, %v", name, got.data, got.plain, got.err)
 		}
 	}
 }
@@ -108,8 +165,8 @@ func TestValuesThatJSONLacksComeBack(t *testing.T) {
 			"nested": []any{map[string]any{"n": int8(1)}}, "nil": []any(nil), "time": time.Unix(5, 0).UTC(), "short": float32(nan),
 		}),
 	} {
-		if got.err != nil || got.loss != nil || got.doubt != nil || got.before != got.after {
-			t.Errorf("%s: %s comes back as %s, %v, %v", name, got.before, got.after, got.err, got.doubt)
+		if got.err != nil || got.before != got.after {
+			t.Errorf("%s: %s comes back as %s, %v", name, got.before, got.after, got.err)
 		}
 	}
 }
@@ -140,7 +197,6 @@ func TestRefusalNamesTheField(t *testing.T) {
 	loop := map[string]any{}
 	loop["self"] = loop
 	for want, got := range map[string]trip{
-		"state.n is unexported":                   travel(opaque{}),
 		"state.Next is part of a cycle":           travel(ring),
 		`state["self"] is part of a cycle`:        travel(loop),
 		"state[0] cannot be encoded: json: error": travel([]failing{{}}),
@@ -157,55 +213,78 @@ func TestRefusalNamesTheField(t *testing.T) {
 	}
 }
 
-func TestLossIsNamedAndStoredAsPlainJSON(t *testing.T) {
-	counter := new(atomic.Int64)
-	counter.Store(1)
-	cache := new(sync.Map)
-	cache.Store(1, 1)
-	summer := time.Unix(5, 0).In(time.FixedZone("CEST", 7200))
+func TestTypeThatJSONLeavesOutIsRefused(t *testing.T) {
+	type account struct {
+		Name  string
+		total int
+	}
 	type left struct{ N int }
 	type right struct{ N int }
 	for want, got := range map[string]trip{
-		`state["ann"] has the type jsonstate.opaq`: travel(map[string]opaque{"ann": {1}}),
-		"state.N has the type atomic.Int64":        travel(struct{ N *atomic.Int64 }{counter}),
-		"state.Cache has the type sync.Map":        travel(struct{ Cache *sync.Map }{cache}),
-		"state[0] has the type jsonstate.inner":    travel([]any{inner{}}),
-		"state[0] has the type jsonstate.celsius":  travel([]any{celsius(1)}),
-		"state[0] has the type []map[string]":      travel([]any{[]map[string]any{{"n": 1}}}),
-		"state[0] has the type int":                travel([]any{1, standIns[0].stored}),
-		"state[1] has the type jsonstate.halved":   travel([]halved{0, 4}),
-		"state has keys of the type interface {}":  travel(map[any]int{1: 1}),
-		"state has keys of the type *string":       travel(map[*string]int{new("a"): 1}),
-		"state[0] points to nil":                   travel([]*[]int{new([]int)}),
-		"state[0].V is not stored":                 travel([]event{{V: 7}}),
-		`state["a"].V is not stored`:               travel(map[string]event{"a": {V: 7}}),
-		"state[0] is in the zone CEST":             travel([]time.Time{summer}),
-		"state[0].Time is in the zone CEST":        travel([]event{{Time: summer}}),
-		`state["1970-01-01 02:00:05 +0200 CEST"]`:  travel(map[time.Time]int{summer: 1}),
-		`state[0] is "[1, 2]"`:                     travel([]json.RawMessage{[]byte("[1, 2]")}),
+		"state.n is unexported":          travel(opaque{}),
+		"state[...].total is unexported": travel([]account{}),
+		"than atomic.Int64":              travel(struct{ N *atomic.Int64 }{}),
+		"state.inner cannot be decoded":  travel(struct{ *inner }{}),
 		"state.left.N is not stored": travel(struct {
 			left
 			right
-		}{left{1}, right{2}}),
-		"state.right.N is not stored": travel(struct {
-			right
-			N int
-		}{right{1}, 2}),
+		}{}),
+		"state.Right.N is not stored": travel(struct {
+			Right right `json:",embed"`
+			N     int
+		}{}),
 	} {
-		if got.err != nil || string(got.data) != string(got.plain) || !strings.HasPrefix(fmt.Sprint(got.loss), want) {
-			t.Errorf("want %q, got %q, %v, %v", want, got.data, got.err, got.loss)
+		if text := fmt.Sprint(got.err); !strings.Contains(text, want) || !strings.Contains(text, "restarts from its initial value") {
+			t.Errorf("want %q, got %q, %v", want, got.data, got.err)
 		}
 	}
 }
 
-func TestLossBesideEscapesCanBeRead(t *testing.T) {
+func TestValueThatComesBackChangedIsRefused(t *testing.T) {
+	summer := time.Unix(5, 0).In(time.FixedZone("CEST", 7200))
 	for want, got := range map[string]trip{
-		"state.Err has the type *errors.":       travel(struct{ Err error }{io.EOF}),
-		"state[0] has the type jsonstate.inner": travel([]any{inner{math.NaN()}}),
-		"state[1] has the type json":            travel([]any{1, json.RawMessage(`"\u0000?"`)}),
+		"state[0] has the type jsonstate.inner":                                 travel([]any{inner{}}),
+		"state[0] has the type jsonstate.celsius":                               travel([]any{celsius(1)}),
+		"state[0] has the type []map[string]":                                   travel([]any{[]map[string]any{{"n": 1}}}),
+		"state.Err has the type *errors.":                                       travel(struct{ Err error }{io.EOF}),
+		`state[1] is "4", and comes back as "2"`:                                travel([]halved{0, 4}),
+		`state[0].N is "1"`:                                                     travel([]oneWay{{1}}),
+		`state[0] is "1", and comes back as "0"`:                                travel([]level{1}),
+		"state cannot be decoded":                                               travel([]level{0}),
+		`state[0].lost is "2", and comes back as "0"; give jsonstate.forgetful`: travel([]forgetful{{1, 2}}),
+		`state["a"].abs has the length 1`:                                       travel(map[string]big.Int{"a": *big.NewInt(1)}),
+		"state.User.username is":                                                travel(url.URL{User: url.User("ann")}),
+		"state[0] is a pointer, and comes back as nil":                          travel([]*[]int{new([]int)}),
+		`state[0].V is "7"`:                                                     travel([]event{{V: 7}}),
+		"state[0] is in the zone CEST":                                          travel([]time.Time{summer}),
+		"state[0].Time is in the zone CEST":                                     travel([]event{{Time: summer}}),
+		`state["1970-01-01 02:00:05 +0200 CEST"]`:                               travel(map[time.Time]int{summer: 1}),
+		`state[0] is "[1, 2]"`:                                                  travel([]json.RawMessage{[]byte("[1, 2]")}),
 	} {
-		if got.err != nil || !strings.HasPrefix(fmt.Sprint(got.loss), want) {
-			t.Errorf("want %q, got %q, %v, %v", want, got.data, got.err, got.loss)
+		if !strings.HasPrefix(fmt.Sprint(got.err), want) {
+			t.Errorf("want %q, got %q, %v", want, got.data, got.err)
+		}
+	}
+}
+
+func TestSharedMemoryIsRefused(t *testing.T) {
+	type shop struct {
+		Items    []inner
+		Newest   *inner
+		Old, New map[string]int `json:",omitempty"`
+	}
+	items := []inner{{1}, {2}}
+	empty := map[string]int{}
+	prices := map[string]int{"a": 1}
+	for name, got := range map[string]trip{
+		"two pointers":        travel([]*inner{&items[0], &items[0]}),
+		"two slices":          travel([][]inner{items, items[1:]}),
+		"a pointer to a part": travel(shop{Items: items, Newest: &items[1]}),
+		"one map":             travel(shop{Old: prices, New: prices}),
+		"one omitted map":     travel(shop{Old: empty, New: empty}),
+	} {
+		if text := fmt.Sprint(got.err); !strings.Contains(text, " shares its memory") || strings.HasPrefix(text, "state ") {
+			t.Errorf("%s: %q, %v", name, got.data, got.err)
 		}
 	}
 }
@@ -217,38 +296,10 @@ func TestNestingBeyondTheDecoderIsRefused(t *testing.T) {
 	}
 	c := New(new(node))
 	if _, err := c.Encode(&state); !strings.Contains(fmt.Sprint(err), "state cannot be encoded: exceeded max depth") {
-		t.Errorf("%v, %v", err, c.Loss())
+		t.Error(err)
 	}
-	if got := travel(*state.Next); got.err != nil || got.loss != nil {
-		t.Errorf("one level less: %v, %v", got.err, got.loss)
-	}
-}
-
-// indexed notes each of its values that is decoded.
-type indexed struct{ Reading float64 }
-
-var decoded []*indexed
-
-func (x *indexed) UnmarshalJSON(data []byte) error {
-	type plain indexed
-	decoded = append(decoded, x)
-	return json.Unmarshal(data, (*plain)(x))
-}
-
-func TestDecoderRunsOnlyOnTheState(t *testing.T) {
-	for _, reading := range []float64{2, math.Inf(1)} {
-		decoded = nil
-		state := struct{ Old, New *indexed }{&indexed{1}, &indexed{1}}
-		c := New(&state)
-		_, firstErr := c.EncodeFirst(&state)
-		_, err := c.Encode(&state)
-		if firstErr != nil || err != nil || len(decoded) > 0 {
-			t.Fatalf("%d values were decoded for a snapshot: %v, %v", len(decoded), firstErr, err)
-		}
-		err = c.Decode(travel(map[string]inner{"Old": {reading}}).data, &state)
-		if err != nil || len(decoded) != 2 || decoded[0] != state.Old || decoded[1] != state.New || state.Old.Reading != reading {
-			t.Errorf("%v were decoded for %v: %v", decoded, state, err)
-		}
+	if got := travel(*state.Next); got.err != nil {
+		t.Errorf("one level less: %v", got.err)
 	}
 }
 
@@ -257,35 +308,31 @@ func TestOmittedMapComesBackEmpty(t *testing.T) {
 		Made, Nil map[string]int `json:",omitempty"`
 	}
 	state := struct{ In *maps }{&maps{Made: map[string]int{"deleted": 1}}}
-	err := New(&state).Decode([]byte(`{"In":{}}`), &state)
+	err := New(&state).Decode([]byte(`{"In":{}}`), &state, false)
 	if err != nil || !reflect.DeepEqual(state.In, &maps{Made: map[string]int{}}) {
 		t.Errorf("%#v, %v", state.In, err)
 	}
 }
 
-func TestDoubtNamesTheField(t *testing.T) {
-	type account struct {
-		Name  string
-		total int
+func TestFirstStateNeedsNoEscapes(t *testing.T) {
+	state := map[string]any{"limit": 60}
+	if data, err := New(&state).EncodeFirst(&state); !strings.Contains(fmt.Sprint(err), `state["limit"] has the type int, and comes back as float64`) {
+		t.Errorf("%s, %v", data, err)
 	}
-	shared := &inner{}
-	for want, got := range map[string]trip{
-		"state[...].total is unexported":         travel([]account{{"ann", 1}}),
-		"state[1] points to the same":            travel([]*inner{shared, shared}),
-		"state[0] has the type jsonstate.oneWay": travel([]oneWay{{1}}),
-	} {
-		if got.err != nil || string(got.data) != string(got.plain) || got.doubt == nil || !strings.HasPrefix(got.doubt.Error(), want) {
-			t.Errorf("want %q, got %q, %v, %v", want, got.data, got.err, got.doubt)
-		}
+	state["limit"] = math.Inf(1)
+	if _, err := New(&state).EncodeFirst(&state); err != nil {
+		t.Errorf("a state without plain JSON: %v", err)
 	}
 }
 
-func TestFirstStateIsPlainJSON(t *testing.T) {
-	state := map[string]any{"limit": 60}
-	c := New(&state)
-	data, err := c.EncodeFirst(&state)
-	if string(data) != `{"limit":60}` || err != nil || !strings.Contains(fmt.Sprint(c.Doubt()), `state["limit"] has the type int`) {
-		t.Errorf("%s, %v, %v", data, err, c.Doubt())
+func TestNewFieldWithTheTagsOfGo127GetsItsFirstValue(t *testing.T) {
+	type state struct {
+		In   inner `json:",embed"`
+		Temp int   `json:"temp°C"`
+	}
+	var got state
+	if err := New(&state{inner{1}, 20}).Decode([]byte(`{}`), &got, false); err != nil || got != (state{inner{1}, 20}) {
+		t.Errorf("%+v, %v", got, err)
 	}
 }
 
@@ -309,7 +356,7 @@ func TestOnlyNewFieldsGetTheirFirstValue(t *testing.T) {
 	c := New(&first)
 	for range 2 {
 		var got state
-		err := c.Decode([]byte(`{"NAME":0,"Keys":{},"Settings":{"Old":0},"Pointer":{"Old":0},"Gone":null}`), &got)
+		err := c.Decode([]byte(`{"NAME":0,"Keys":{},"Settings":{"Old":0},"Pointer":{"Old":0},"Gone":null}`), &got, false)
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Fatalf("%+v, %v", got, err)
 		}

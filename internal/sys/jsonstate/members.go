@@ -52,7 +52,7 @@ func flatten(t reflect.Type, parent member, outer []reflect.Type) (all []member)
 		case slices.Contains(outer, inner):
 			m.flaw = "is not stored, because the struct embeds itself; give the field a name"
 			all = append(all, m)
-		case f.Type.Kind() == reflect.Pointer && !f.IsExported() && !storesNothing(inner):
+		case f.Type.Kind() == reflect.Pointer && !f.IsExported():
 			m.flaw = "cannot be decoded, because it embeds a pointer to an unexported type; export that type"
 			all = append(all, m)
 		default:

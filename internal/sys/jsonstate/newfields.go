@@ -30,7 +30,11 @@ func fillNewFields(restored reflect.Value, text, first []byte, firstEscaped bool
 		} else if !m.omitted && part.CanSet() {
 			// A struct of this one field keeps the options of its tag.
 			holder := reflect.New(reflect.StructOf([]reflect.StructField{{Name: m.field.Name, Type: m.field.Type, Tag: m.field.Tag}}))
-			if decode(fmt.Appendf(nil, `{"%s":%s}`, m.name, had[m.name]), firstEscaped, holder.Interface()) == nil { // or the program could not start
+			err := unmarshal(fmt.Appendf(nil, `{"%s":%s}`, m.name, had[m.name]), holder.Interface())
+			if err == nil && firstEscaped {
+				err = unescapeAll(holder.Interface())
+			}
+			if err == nil { // or the program could not start
 				part.Set(holder.Elem().Field(0))
 				filled = filled || !part.IsZero()
 			}
@@ -89,7 +93,7 @@ func findMember(members map[string]json.RawMessage, name string) (json.RawMessag
 
 // mayBeOmitted reports whether the absence of a field stands for its zero value.
 func mayBeOmitted(f reflect.StructField) bool {
-	return hasOption(f, "omitzero") || (hasOption(f, "omitempty") && f.Type.Kind() != reflect.Struct)
+	return hasOption(f, "omitzero") || (hasOption(f, "embed") && tagName(f) == "") || (hasOption(f, "omitempty") && f.Type.Kind() != reflect.Struct)
 }
 
 func hasOption(f reflect.StructField, option string) bool {

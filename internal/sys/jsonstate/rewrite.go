@@ -2,6 +2,9 @@ package jsonstate
 
 import "reflect"
 
+// maxNesting is the number of levels that package json decodes.
+const maxNesting = 10_000
+
 // maxDepth limits the stack. A level of JSON may be an interface with a pointer to a struct.
 const maxDepth = 3 * maxNesting
 
@@ -18,8 +21,9 @@ type rewriter struct {
 
 // reference identifies what a pointer, slice or map refers to.
 type reference struct {
-	pointer
-	length int
+	address uintptr
+	via     reflect.Type // a struct and its first field have the same address
+	length  int
 }
 
 // rewrite applies visit to a state that can be set.
@@ -47,7 +51,7 @@ func (r rewriter) parts(v reflect.Value) *fault {
 		return nil
 	}
 	if kind := v.Kind(); kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Map {
-		ref := reference{pointer: pointer{v.Pointer(), v.Type()}}
+		ref := reference{address: v.Pointer(), via: v.Type()}
 		if kind == reflect.Slice {
 			ref.length = v.Len()
 		}

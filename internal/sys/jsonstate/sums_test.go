@@ -23,7 +23,7 @@ type summedState struct {
 	Raw     []byte
 	On      bool
 	Failure error
-	hidden  int
+	Scratch int `json:"-"`
 }
 
 func someState() *summedState {
@@ -39,16 +39,17 @@ func someState() *summedState {
 
 func TestSumsOutlastASnapshot(t *testing.T) {
 	state := someState()
+	state.Loose = map[string]any{"n": 3}
 	codec := New(new(summedState))
 	data, err := codec.Encode(state)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var restored summedState
-	if err := codec.Decode(data, &restored); err != nil {
+	if err := codec.Decode(data, &restored, false); err != nil {
 		t.Fatal(err)
 	}
-	restored.hidden = 1
+	restored.Scratch = 1
 	restored.At = restored.At.UTC()
 	if before, after := Sums(state), Sums(&restored); !maps.Equal(before, after) {
 		t.Errorf("before:\n%v\nafter:\n%v", before, after)

@@ -3,6 +3,7 @@ package jsonstate
 import (
 	"encoding"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"reflect"
 	"slices"
 	"strings"
@@ -18,6 +19,17 @@ var stateless = []reflect.Type{
 	reflect.TypeFor[sync.Cond](), reflect.TypeFor[sync.WaitGroup](), reflect.TypeFor[sync.Pool](),
 }
 
+// encoders and decoders have the methods that package json calls.
+var (
+	encoders = []reflect.Type{
+		reflect.TypeFor[jsonv2.MarshalerTo](), reflect.TypeFor[json.Marshaler](),
+		reflect.TypeFor[encoding.TextAppender](), reflect.TypeFor[encoding.TextMarshaler](),
+	}
+	decoders = []reflect.Type{
+		reflect.TypeFor[jsonv2.UnmarshalerFrom](), reflect.TypeFor[json.Unmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler](),
+	}
+)
+
 // role is what JSON does with a field.
 type role int
 
@@ -30,7 +42,7 @@ const (
 
 func roleOf(f reflect.StructField) role {
 	t := pointee(f.Type)
-	embeds := f.Anonymous && t.Kind() == reflect.Struct
+	embeds := t.Kind() == reflect.Struct && (f.Anonymous || (f.IsExported() && hasOption(f, "embed")))
 	switch {
 	case f.Tag.Get("json") == "-" || f.Name == "_" || slices.Contains(stateless, t):
 		return ignored
@@ -38,7 +50,7 @@ func roleOf(f reflect.StructField) role {
 		return embedded
 	case f.IsExported():
 		return stored
-	case t.Kind() == reflect.Func || t.Kind() == reflect.Chan:
+	case t.Kind() == reflect.Func || t.Kind() == reflect.Chan || f.Type.Size() == 0:
 		return ignored
 	}
 	return hidden
@@ -54,9 +66,9 @@ type field struct {
 type shape struct {
 	fields        []field
 	members       []member
-	storesNothing bool
 	encodesItself bool
 	decodesItself bool
+	equal         func(a, b reflect.Value) bool // calls the method Equal; nil without one
 }
 
 // shapes has a *shape for each reflect.Type of the program's states.
@@ -66,24 +78,37 @@ func shapeOf(t reflect.Type) *shape {
 	if known, ok := shapes.Load(t); ok {
 		return known.(*shape)
 	}
-	has := reflect.PointerTo(t).Implements
 	s := &shape{
 		encodesItself: encodes(reflect.PointerTo(t)),
-		decodesItself: has(reflect.TypeFor[json.Unmarshaler]()) || has(reflect.TypeFor[encoding.TextUnmarshaler]()),
+		decodesItself: slices.ContainsFunc(decoders, reflect.PointerTo(t).Implements),
+		equal:         equalMethod(t),
 	}
 	if t.Kind() == reflect.Struct {
 		for f := range t.Fields() {
 			s.fields = append(s.fields, field{f, roleOf(f)})
 		}
 		s.members = membersOf(t)
-		s.storesNothing = storesNothing(t)
 	}
 	shapes.Store(t, s)
 	return s
 }
 
-func encodes(t reflect.Type) bool {
-	return t.Implements(reflect.TypeFor[json.Marshaler]()) || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
+func encodes(t reflect.Type) bool { return slices.ContainsFunc(encoders, t.Implements) }
+
+// equalMethod finds a method Equal that takes the type itself, or a pointer to it. One that is promoted from an embedded
+// field takes another type, and would ignore the other fields.
+func equalMethod(t reflect.Type) func(a, b reflect.Value) bool {
+	method, found := reflect.PointerTo(t).MethodByName("Equal")
+	if !found || method.Type.NumIn() != 2 || pointee(method.Type.In(1)) != t ||
+		method.Type.NumOut() != 1 || method.Type.Out(0).Kind() != reflect.Bool {
+		return nil
+	}
+	return func(a, b reflect.Value) bool {
+		if method.Type.In(1) != t {
+			b = b.Addr()
+		}
+		return method.Func.Call([]reflect.Value{a.Addr(), b})[0].Bool()
+	}
 }
 
 func (s *shape) custom() bool { return s.encodesItself || s.decodesItself }
@@ -98,13 +123,15 @@ func pointee(t reflect.Type) reflect.Type {
 // tagName returns the name in the tag of a field, or "" if there is none that package json accepts.
 func tagName(f reflect.StructField) string {
 	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-	invalid := func(r rune) bool {
-		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("!#$%&()*+-./:;<=>?@[]^_{|}~ ", r)
+	if !strings.ContainsAny(name, "\\'\"`") {
+		return name
 	}
-	if strings.ContainsFunc(name, invalid) {
+	// Of a name with a quote or a backslash, package json takes the identifier at its start.
+	end := strings.IndexFunc(name, func(r rune) bool { return r != '_' && !unicode.IsLetter(r) && !unicode.IsNumber(r) })
+	if strings.IndexFunc(name, unicode.IsNumber) == 0 {
 		return ""
 	}
-	return name
+	return name[:end]
 }
 
 func jsonName(f reflect.StructField) string {
@@ -112,49 +139,4 @@ func jsonName(f reflect.StructField) string {
 		return name
 	}
 	return f.Name
-}
-
-// storesNothing reports whether a type has content, and JSON stores it as {}.
-func storesNothing(t reflect.Type) bool {
-	t = pointee(t)
-	if t.Kind() != reflect.Struct || encodes(reflect.PointerTo(t)) {
-		return false
-	}
-	hides := false
-	for f := range t.Fields() {
-		role := roleOf(f)
-		// An embedded pointer may be to the struct itself.
-		if role == stored || (role == embedded && (f.Type.Kind() == reflect.Pointer || !storesNothing(f.Type))) {
-			return false
-		}
-		hides = hides || role != ignored
-	}
-	return hides
-}
-
-// findHidden returns the path to the first hidden field in a type, or "".
-func findHidden(t reflect.Type, seen map[reflect.Type]bool) (path string) {
-	if s := shapeOf(t); seen[t] || (s.encodesItself && s.decodesItself) {
-		return ""
-	}
-	seen[t] = true
-	switch t.Kind() {
-	case reflect.Pointer:
-		return findHidden(t.Elem(), seen)
-	case reflect.Slice, reflect.Array, reflect.Map:
-		if path := findHidden(t.Elem(), seen); path != "" {
-			return "[...]" + path
-		}
-	}
-	for _, f := range shapeOf(t).fields {
-		switch f.role {
-		case hidden:
-			return fieldStep(f.StructField)
-		case embedded, stored:
-			if path := findHidden(f.Type, seen); path != "" {
-				return fieldStep(f.StructField) + path
-			}
-		}
-	}
-	return ""
 }

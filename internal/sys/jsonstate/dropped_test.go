@@ -1,0 +1,71 @@
+package jsonstate
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+type withDouble struct{ N int }
+
+func (w withDouble) MarshalJSON() ([]byte, error) {
+	return fmt.Appendf(nil, `{"N":%d,"Double":%d}`, w.N, 2*w.N), nil
+}
+
+func (w *withDouble) UnmarshalJSON(data []byte) error {
+	type plain withDouble
+	return json.Unmarshal(data, (*plain)(w))
+}
+
+// reversing lists its elements in another order after each restart.
+type reversing []map[string]int
+
+func (r reversing) MarshalJSON() ([]byte, error) {
+	return json.Marshal([]map[string]int{r[1], r[0]})
+}
+
+func TestStoredValueThatTheTypeDropsIsRefused(t *testing.T) {
+	type state struct {
+		Jobs   []struct{ Title string }
+		Pairs  []withDouble
+		Any    map[string]any
+		Temp   int `json:"temp°C"`
+		Strict int `json:",case:strict"`
+		Short  float32
+		Two    [2]int
+		Set    reversing `json:",omitempty"`
+	}
+	for text, want := range map[string]string{
+		`{"Jobs":[{"title":"a"}],"Any":{"Name":1.0}}`: "",
+		`{"Jobs":[{"Name":"a"}],"Any":{"Name":1}}`:    "state.Jobs[0].Name has no field",
+		escapedHeader + `{"Count":1}`:                 "state.Count has no field",
+		`{"Count":0}`:                                 "",
+		`{"Pairs":[{"M":1}]}`:                         "state.Pairs[0].M has no field",
+		`{"Pairs":[{"N":1,"Double":2}]}`:              "",
+		`{"Temp":21}`:                                 "`json:\"Temp\"`",
+		`{"strict":1}`:                                "state.strict has no field",
+		`{"Short":0.1}`:                               "",
+		`{"Short":16777217}`:                          "would become 16777216",
+		`{"Any":{"id":9007199254740993}}`:             "would become 9007199254740992",
+		`{"Two":[1,2,3]}`:                             "state.Two has 3 elements",
+		`{"Set":[{"a":1},{"b":1}]}`:                   "",
+	} {
+		c := New(new(state))
+		err := c.Decode([]byte(text), new(state), false)
+		if (want == "" && err != nil) || (want != "" && !(errors.Is(err, ErrDropped) && strings.Contains(err.Error(), want))) {
+			t.Errorf("%s: the error is %v, want %q", text, err, want)
+		}
+		if err := c.Decode([]byte(text), new(state), true); err != nil {
+			t.Errorf("%s for a new version: %v", text, err)
+		}
+	}
+}
+
+func TestRenamedZeroDoesNotBecomeTheFirstValue(t *testing.T) {
+	state := struct{ Stock int }{60}
+	if err := New(&state).Decode([]byte(`{"Left":0}`), &state, false); !errors.Is(err, ErrDropped) {
+		t.Errorf("%+v, %v", state, err)
+	}
+}
