@@ -130,9 +130,10 @@ func TestRenamedFieldOfASnapshotNeedsAVersion(t *testing.T) {
 	s.run(0, renamedBank()).failure(`json:"Sum"`)
 	p = s.run(0, bank(0))
 	p.propose("5", "10")
+	before := p.until("a status", func(api.Status) bool { return true }).Storage.Snapshot
 	p.stop()
 	p = s.run(0, withVersion(renamedBank()))
-	p.until("version 2", func(st api.Status) bool { return st.State.App.Version == 2 })
+	p.until("a snapshot of version 2", func(st api.Status) bool { return st.State.App.Version == 2 && st.Storage.Snapshot > before })
 	p.propose("", "v2")
 }
 

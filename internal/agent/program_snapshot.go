@@ -13,7 +13,7 @@ import (
 // snapshots is what the agent knows about the snapshots of the App.
 type snapshots struct {
 	failure atomic.Pointer[error] // of the last one; nil after a success
-	owed    atomic.Bool           // one that was to shorten the log has failed
+	owed    atomic.Bool           // one has failed, or the last one is of an older version
 }
 
 // snapshot returns the state of the App. The caller holds mu for writing, because a reader may fill a cache.
@@ -48,7 +48,7 @@ func (p *Program) snapshotFailure() error {
 	return err
 }
 
-// makeUpSnapshot takes a snapshot that has failed, once the state allows it. The server would wait for further
+// makeUpSnapshot takes a snapshot that is owed, once the state allows it. The server would wait for further
 // commands, for which the log may have no room.
 func (p *Program) makeUpSnapshot(ctx context.Context, s *server.Server) {
 	if !p.app.snapshots.owed.Load() || p.unstorable() != nil {

@@ -65,6 +65,7 @@ func (a *programApp) switchTo(version int) error {
 			u.Upgrade(next)
 		}
 		a.version.Store(int64(next))
+		a.snapshots.owed.Store(true) // a snapshot of an older version would let each later edit drop a field
 	}
 	return nil
 }
