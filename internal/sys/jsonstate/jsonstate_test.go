@@ -155,11 +155,12 @@ func TestStateThatJSONKeepsHasItsBytes(t *testing.T) {
 func TestValuesThatJSONLacksComeBack(t *testing.T) {
 	nan := math.NaN()
 	for name, got := range map[string]trip{
-		"numbers":       travel([]float64{nan, math.Inf(1), math.Inf(-1), 1}),
-		"short numbers": travel([2]float32{float32(nan), float32(math.Inf(-1))}),
-		"embedded":      travel(struct{ inner }{inner{nan}}),
-		"text":          travel([]string{"\xff", "\x00", "\x00int:1", "a:b"}),
-		"keys":          travel(map[string]int{"\xff": 1, "\xfe": 2}),
+		"numbers":              travel([]float64{nan, math.Inf(1), math.Inf(-1), 1}),
+		"short numbers":        travel([2]float32{float32(nan), float32(math.Inf(-1))}),
+		"embedded":             travel(struct{ inner }{inner{nan}}),
+		"text":                 travel([]string{"\xff", "\x00", "\x00int:1", "a:b"}),
+		"keys":                 travel(map[string]int{"\xff": 1, "\xfe": 2}),
+		"keys with AppendText": travel(map[appended]float64{{"a"}: nan}),
 		"interfaces": travel(map[string]any{
 			"int": 300, "large": uint64(math.MaxUint64), "nan": nan, "text": "\x00int:1", "texts": []string{"\xff"}, "bytes": []byte{1},
 			"nested": []any{map[string]any{"n": int8(1)}}, "nil": []any(nil), "time": time.Unix(5, 0).UTC(), "short": float32(nan),
