@@ -207,8 +207,10 @@ func (o *Object) checkSeal(ctx context.Context) error {
 		return fmt.Errorf("ask for the state after command %d: %w", number, err)
 	}
 	if !isStored(found) {
-		return o.halt(o.refuseReplay(fmt.Sprintf("after %s, %s is not as their callers saw it. Its declaration or Apply was edited, Apply or Snapshot does not do the "+
-			"same each time, or other code has changed it, which only a cache with `json:\"-\"` may", commandsAfter(o.machine.restoredAt, number), field), found.Object.Number))
+		reason := fmt.Sprintf("after %s, %s is not as their callers saw it. Its declaration or Apply was edited, "+
+			"Apply or Snapshot does not do the same each time, or other code has changed it, which only a cache with `json:\"-\"` may",
+			commandsAfter(o.machine.restoredAt, number), field)
+		return o.halt(o.refuseReplay(reason, found.Object.Number))
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -222,8 +222,8 @@ func TestTypeThatJSONLeavesOutIsRefused(t *testing.T) {
 	type left struct{ N int }
 	type right struct{ N int }
 	for want, got := range map[string]trip{
-		"state.n is unexported":          travel(opaque{}),
-		"state[...].total is unexported": travel([]account{}),
+		"state.n is unexported":          travel(opaque{1}),
+		"state[...].total is unexported": travel([]account{{"ann", 1}}),
 		"than atomic.Int64":              travel(struct{ N *atomic.Int64 }{}),
 		"state.inner cannot be decoded":  travel(struct{ *inner }{}),
 		"state.left.N is not stored": travel(struct {
