@@ -1,6 +1,8 @@
 package agent_test
 
 import (
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -127,6 +129,7 @@ func TestStatesDiffer(t *testing.T) {
 	a.snapshot()
 	a.stop()
 	b.stop()
+	s.check(os.Remove(filepath.Join(s.configs[1].Dir, "outcome"))) // accepts the replay with the fee
 	a, b = s.run(0, bank(1)), s.run(1, bank(1))
 	b.finding("states_differ", " from ")
 	s.check(a.restore(a.backup()))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 
@@ -47,6 +48,7 @@ func NewProgram(cfg config.Config, app App, key string, alone bool, log io.Write
 		cfg: cfg, log: log, app: newProgramApp(app), alone: alone,
 		ended: make(chan struct{}), another: make(chan struct{}), facts: make(chan health.Facts, 1),
 	}
+	p.app.outcomeFile = filepath.Join(cfg.DataDir, outcomeName)
 	if v := p.app.newest; v < 1 || v > maxVersion {
 		return nil, fmt.Errorf("App.Version is %d; use 1 to %d", v, maxVersion)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/internal/sys/appstate"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
@@ -66,6 +67,11 @@ type programApp struct {
 	failed error  // why the state is unusable
 	stack  []byte // of the panic in failed
 
+	outcomeFile string
+	expected    *outcome      // expectOutcome sets it, and passOutcome clears it
+	last        entryID       // of the last change; takeOutcome and replace clear it
+	changed     wakeup.Signal // for storeOutcomes
+
 	version   atomic.Int64 // in force
 	used      atomic.Bool  // the state has commands or comes from a snapshot
 	checks    stateChecks
@@ -73,7 +79,7 @@ type programApp struct {
 }
 
 func newProgramApp(app App) *programApp {
-	a := &programApp{app: app, newest: 1}
+	a := &programApp{app: app, newest: 1, changed: wakeup.New()}
 	if v, ok := app.(versioned); ok {
 		a.newest = v.Version()
 	}
@@ -126,6 +132,7 @@ func (a *programApp) replace(version int, data []byte, inner func() error) error
 	a.snapshots.failure.Store(nil)
 	a.version.Store(int64(version))
 	a.used.Store(true)
+	a.last = entryID{}
 	a.checks.forget()
 	a.checks.size.Store(int64(len(data)))
 	return nil
@@ -143,10 +150,11 @@ type beside struct {
 // Apply implements server.App.
 func (b *beside) Apply(e raft.Entry) (result []byte) {
 	b.program.mark(e)
+	defer b.program.passOutcome(e.Index)
 	if e.Kind == raft.EntryCommand && len(e.Data) > 0 && e.Data[0] == formatVersion {
 		r := wire.Reader{Rest: e.Data[1:]}
 		version := r.Size(maxVersion) // 0 if it is malformed, which switches nothing
-		b.program.change(e.Index, func() error { return b.program.switchTo(version) })
+		b.program.change(e, func() error { return b.program.switchTo(version) })
 		e.Kind, e.Data = raft.EntryNoOp, nil
 	}
 	command, ok := ProgramCommand(e.Data)
@@ -154,7 +162,7 @@ func (b *beside) Apply(e raft.Entry) (result []byte) {
 		return b.Inner.Apply(e)
 	}
 	b.program.checks.grown += len(command)
-	b.program.change(e.Index, func() error {
+	b.program.change(e, func() error {
 		own := e
 		own.Data = command
 		result = b.program.apply(own)
@@ -230,6 +238,6 @@ func (b *beside) Adopt(data []byte, taken raft.Time, e raft.Entry) error {
 	if err := b.program.replace(version, program, func() error { return b.Inner.Adopt(inner, taken, e) }); err != nil {
 		return err
 	}
-	b.program.change(e.Index, func() error { return b.program.switchTo(inForce) })
+	b.program.change(e, func() error { return b.program.switchTo(inForce) })
 	return nil
 }

@@ -41,10 +41,14 @@ func (p *Program) unstorable() error {
 
 // snapshotFailure implements server.Config.SnapshotFailed.
 func (p *Program) snapshotFailure() error {
-	err := p.unstorable()
-	if p != nil {
-		p.app.snapshots.owed.Store(err != nil)
+	if p == nil {
+		return nil
 	}
+	err := p.unstorable()
+	if p.app.expected != nil { // a snapshot would drop the commands from which the earlier code gets its state back
+		err = errUncheckedReplay
+	}
+	p.app.snapshots.owed.Store(err != nil)
 	return err
 }
 
@@ -56,6 +60,6 @@ func (p *Program) makeUpSnapshot(ctx context.Context, s *server.Server) {
 	}
 	err := s.Snapshot(ctx) // after a failure in the App, snapshotFailure has the last word
 	if p.unstorable() == nil {
-		p.app.snapshots.owed.Store(errors.Is(err, raft.ErrBusy))
+		p.app.snapshots.owed.Store(errors.Is(err, raft.ErrBusy) || errors.Is(err, errUncheckedReplay))
 	}
 }

@@ -13,20 +13,26 @@ import (
 )
 
 // change runs f under mu. After an error or a panic of f, the state is unusable and the device stops.
-func (a *programApp) change(index raft.Index, f func() error) {
+func (a *programApp) change(e raft.Entry, f func() error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	defer func() {
 		if r := recover(); r != nil {
 			a.failed = fmt.Errorf("the App panicked at index %d: %.200s; change the program so that it handles this command, and start it on all devices",
-				index, fmt.Sprint(r))
+				e.Index, fmt.Sprint(r))
 			a.stack = debug.Stack()
 		}
 	}()
-	a.checks.changed(index)
-	if err := f(); err != nil {
-		a.failed = fmt.Errorf("the App cannot go on at index %d: %w", index, err)
+	a.checks.changed(e.Index)
+	a.last = idOf(e)
+	err := f()
+	if err == nil {
+		err = a.checkReplay()
 	}
+	if err != nil {
+		a.failed = fmt.Errorf("the App cannot go on at index %d: %w", e.Index, err)
+	}
+	a.changed.Wake()
 }
 
 // failure implements server.Config.AppFailed. Only the loop sets failed while it runs.
@@ -42,6 +48,9 @@ func (p *Program) runAndExplain(run func() error) error {
 	file := filepath.Join(p.cfg.DataDir, config.StoppedName)
 	_ = os.Remove(file) // it seldom exists
 	err := run()
+	if err := p.app.storeOutcome(); err != nil {
+		fmt.Fprintf(p.log, "the next start cannot check all of its replay: %v\n", err)
+	}
 	if err == nil || p.app.failed == nil {
 		return err
 	}

@@ -85,6 +85,9 @@ func runAgentOnce(ctx context.Context, o options) (err error) {
 		return fmt.Errorf("start the agent: %w", explainStorage(err, cfg.DataDir))
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
+	if o.program != nil {
+		o.program.app.expectOutcome(opened.Stored.Entries)
+	}
 	socket, err := o.platform.Listen(cfg.Socket, socketGroup)
 	if err != nil {
 		return fmt.Errorf("start the agent: %w", err)

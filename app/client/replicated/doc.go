@@ -13,7 +13,7 @@
 //
 // Before Propose returns, it hands the outcome to the agent (handover.go). For a state of up to 64 KiB that
 // can be stored, that is the state itself, so no later start replays the command. For any
-// other state it is a state checksum, which the source and the protocol call a seal (seal.go). It covers each
+// other state it is a state checksum, which the source and the protocol call a seal. It covers each
 // field separately, unless the App has its own Snapshot. The checksums of a large state may take only a fifth
 // of the time, and up to 2 s at once, so they can lag until Close.
 //

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/appstate"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
@@ -224,7 +225,7 @@ func (o *Object) passSeal() (field string) {
 	defer o.mu.Unlock()
 	m := &o.machine
 	if m.restoredAt < o.sealed.Number { // or a checkpoint has replaced those commands
-		if field := m.sums().differing(o.sealed.Seal, o.sealed.Version < m.newest); field != "" {
+		if field := appstate.PartsOf(m.app, m.newest).Differing(o.sealed.Seal, o.sealed.Version < m.newest); field != "" {
 			return field
 		}
 	}

@@ -1,14 +1,13 @@
-package replicated
+package appstate
 
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"slices"
 	"strings"
 
-	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/internal/sys/appstate"
 	"github.com/edgeraft/edgeraft/internal/sys/jsonstate"
 )
 
@@ -17,18 +16,22 @@ const (
 	fieldDigits = 8
 	nameDigits  = fieldDigits + 2
 	partDigits  = nameDigits + 8
-	maxParts    = api.MaxSealBytes / partDigits
+	maxParts    = 4096 / partDigits // the agent takes no longer seal, by api.MaxSealBytes
 )
 
-// sums has the checksums of the parts of a state. A name ends with a space and the form of the part.
-type sums map[string]uint64
+// Parts has the checksums of the parts of a state. A name ends with a space and the form of the part.
+type Parts map[string]uint64
 
-// sums returns nil for a state that cannot be encoded. An App with its own Snapshot has a single part.
-func (m *machine) sums() sums {
-	if parts := appstate.Sums(m.app); parts != nil {
-		return sums(parts).folded()
+// Fields returns the parts of a Checked App, and nil for any other.
+func Fields(app App) Parts { return Parts(Sums(app)).folded() }
+
+// PartsOf returns nil for a state that cannot be encoded. An App with its own Snapshot has a single part for each of
+// its versions.
+func PartsOf(app App, version int) Parts {
+	if parts := Fields(app); parts != nil {
+		return parts
 	}
-	state, err := appstate.Take(m.app)
+	state, err := Take(app)
 	if err != nil {
 		return nil
 	}
@@ -37,7 +40,7 @@ func (m *machine) sums() sums {
 	if isJSON {
 		form = "json"
 	}
-	return sums{fmt.Sprintf("state %d %s", m.newest, form): sum}
+	return Parts{fmt.Sprintf("state %d %s", version, form): sum}
 }
 
 func fieldOf(name string) string {
@@ -46,7 +49,7 @@ func fieldOf(name string) string {
 }
 
 // folded merges the parts for which a seal has no room.
-func (s sums) folded() sums {
+func (s Parts) folded() Parts {
 	if len(s) <= maxParts {
 		return s
 	}
@@ -61,12 +64,13 @@ func (s sums) folded() sums {
 }
 
 // part ignores the case of the name, as package json does.
-func (s sums) part(name string) string {
+func (s Parts) part(name string) string {
 	field, form, _ := strings.Cut(name, " ")
-	return fmt.Sprintf("%08x%02x%08x", sumOf(strings.ToLower(field)), uint8(sumOf(form)), uint32(s[name]))
+	return fmt.Sprintf("%08x%02x%08x", crc32.ChecksumIEEE([]byte(strings.ToLower(field))), uint8(crc32.ChecksumIEEE([]byte(form))), uint32(s[name]))
 }
 
-func (s sums) seal() []byte {
+// Seal returns the stored form of the checksums.
+func (s Parts) Seal() []byte {
 	var seal []byte
 	for _, name := range slices.Sorted(maps.Keys(s)) {
 		seal = append(seal, s.part(name)...)
@@ -74,9 +78,9 @@ func (s sums) seal() []byte {
 	return seal
 }
 
-// differing names a part that a seal has otherwise, or returns "". A program may add fields. A field that it lacks, or has
+// Differing names a part that a seal has otherwise, or returns "". A program may add fields. A field that it lacks, or has
 // in another form, cannot be compared, and counts as different unless a new version explains it.
-func (s sums) differing(seal string, isUpgraded bool) string {
+func (s Parts) Differing(seal string, isUpgraded bool) string {
 	digits := fieldDigits
 	if isUpgraded {
 		digits = nameDigits
