@@ -71,7 +71,7 @@ def _imported(name: str, carry_out: Callable[[], Any]) -> Any:
     """Returns the value of a lazy import, or None if it fails. The import may be one that only other devices need."""
     try:
         return carry_out()
-    except Exception as error:  # noqa: BLE001 - a module may raise anything
+    except (Exception, SystemExit) as error:  # noqa: BLE001 - a module may raise anything
         log.warning("the lazy import of %s has failed in the search for a stored class: %r", name, error)
         return None
 

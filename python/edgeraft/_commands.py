@@ -6,6 +6,7 @@ outside of any command, is refused, because it would change only one program's c
 from __future__ import annotations
 
 import inspect
+import weakref
 from contextvars import ContextVar
 from typing import Any, Callable
 
@@ -16,7 +17,7 @@ TIME_WANTED = -2  # agreed_ms has this value once a command has asked for a time
 # This is the version of the running command. A command that calls another command gets the code of the same version.
 applying: ContextVar[float] = ContextVar("edgeraft_version", default=NOT_APPLYING)
 agreed_ms: ContextVar[int] = ContextVar("edgeraft_time_ms")
-replicated: set[int] = set()  # These are the IDs of the objects that follow a cluster.
+replicated: set[int] = set()  # These are the IDs of the objects that follow a cluster, and of the copies that callers have got.
 
 
 class NeedsTime(BaseException):
@@ -62,6 +63,12 @@ class Upgrade:
         _check(version, method)
         self.version = version
         self.method = method
+
+
+def refuse_direct_calls(instance: object) -> None:
+    """Makes the commands of an object raise an error outside of a command, for as long as the object lives."""
+    replicated.add(id(instance))
+    weakref.finalize(instance, replicated.discard, id(instance))
 
 
 def command(method: Method | None = None, *, since: int = 1) -> Any:

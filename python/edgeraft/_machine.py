@@ -29,7 +29,7 @@ from ._commands import (
     Upgrade,
     agreed_ms,
     applying,
-    replicated,
+    refuse_direct_calls,
 )
 from ._entries import Step
 from ._interrupts import EndingChildren
@@ -67,8 +67,7 @@ class Machine:
         self.codec = Codec(Classes(self.kind, types, vars(target)))
         self._blocks = Blocks(self.codec)
         self.first = self.encode()  # This is the encoded state after __init__.
-        replicated.add(id(target))
-        weakref.finalize(target, replicated.discard, id(target))
+        refuse_direct_calls(target)
 
     @property
     def target(self) -> Any:

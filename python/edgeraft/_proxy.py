@@ -83,11 +83,13 @@ class Proxy:
         return int(self.__look("__len__", len))
 
     def __bool__(self) -> bool:
-        return True
+        kind = type(self._edgeraft.target)
+        has_truth = hasattr(kind, "__bool__") or hasattr(kind, "__len__")
+        return not has_truth or bool(self.__look("__bool__", bool))
 
     def __look(self, name: str, look: Callable[[Any], Any]) -> Any:
         if self._edgeraft.finish is not run:
-            raise TypeError("len, in and for cannot be awaited; call a method of the object")
+            raise TypeError("len, in, for and if cannot be awaited; call a method of the object")
         return run(self._edgeraft.read(name, look))
 
     def __enter__(self) -> Any:

@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 
 from . import _json
 from ._codec import Codec
+from ._commands import refuse_direct_calls, replicated
 
 MAX_RESULT_BYTES = 1024
 
@@ -35,7 +36,12 @@ class Result(NamedTuple):
 
 def detached(value: Any) -> Any:
     """Returns a value that shares nothing with the state, which changes while the caller uses it."""
-    return copy.deepcopy(list(value) if isinstance(value, (Iterator, KeysView, ValuesView, ItemsView)) else value)
+    copies: dict[int, Any] = {}
+    value = copy.deepcopy(list(value) if isinstance(value, (Iterator, KeysView, ValuesView, ItemsView)) else value, copies)
+    # A method may return self. The second command of `bank.add(1).add(2)` would then change only the copy.
+    for original in replicated.intersection(copies):
+        refuse_direct_calls(copies[original])
+    return value
 
 
 def detach_error(error: BaseException) -> BaseException:

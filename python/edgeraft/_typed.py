@@ -19,6 +19,8 @@ from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from enum import Flag
 from fractions import Fraction
+from functools import reduce
+from operator import or_
 from pathlib import PosixPath
 from typing import Any, Callable
 from uuid import UUID
@@ -127,7 +129,7 @@ class Writer:
         if form == "converted":
             return [form, name, self.write(value.to_edgeraft())]
         if form == "enum":
-            return [form, name, value.value if isinstance(value, Flag) else value.name]
+            return [form, name, _flag_names(value) if isinstance(value, Flag) else value.name]
         if form == "namedtuple":
             return [form, name, self._fields(value._asdict())]
         fields = {field.name: getattr(value, field.name) for field in dataclasses.fields(value) if hasattr(value, field.name)}
@@ -192,9 +194,28 @@ class Reader:
             return kind(**self._fields(node))
         if form == "dataclass":
             return _build(kind, self._fields(node))
-        if isinstance(node, str) and node not in kind.__members__:
-            raise ValueError(f"it has {name}.{node}, which this program lacks")
-        return kind[node] if isinstance(node, str) else kind(node)
+        if isinstance(node, list):
+            return kind(reduce(or_, (_member(kind, part).value for part in node), 0))
+        return _member(kind, node)
+
+
+def _flag_names(flags: Flag) -> Any:
+    """Returns the names of the bits that are set, because `auto()` renumbers them after an edit. Other bits stay a number."""
+    parts: list[Any] = []
+    rest = flags.value
+    for name, member in type(flags).__members__.items():
+        if member.value & rest and member.value & (member.value - 1) == 0:
+            parts.append(name)
+            rest &= ~member.value
+    if rest or not parts:
+        parts.append(rest)
+    return parts if len(parts) > 1 else parts[0]
+
+
+def _member(kind: Any, node: str | int) -> Any:
+    if isinstance(node, str) and node not in kind.__members__:
+        raise ValueError(f"it has {name_of(kind)}.{node}, which this program lacks")
+    return kind[node] if isinstance(node, str) else kind(node)
 
 
 def _build(kind: Any, fields: dict[str, Any]) -> Any:

@@ -15,6 +15,7 @@ import edgeraft
 from common import ObjectTest
 from edgeraft._agent import Agent
 from edgeraft._asyncio import Asyncio
+from edgeraft._replica import Replica
 
 
 class Bank:
@@ -210,7 +211,7 @@ class TestObjects(ObjectTest):
     def test_a_forked_child_follows_anew(self):
         bank = self.replicate(Bank())
         bank.deposit("ann", 5)
-        with bank._edgeraft.replica.machine.running():  # Another thread may be in a method at the fork.
+        with bank._edgeraft.replica.machine.running():  # The wait for a method may have timed out.
             child = self.fork()
             if child == 0:
                 try:
@@ -219,6 +220,45 @@ class TestObjects(ObjectTest):
                     os._exit(1)
         self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 7)
         self.assertEqual(bank.deposit("ann", 1), 8)
+
+    def test_a_fork_waits_for_a_running_method(self):
+        entered, forking = threading.Event(), threading.Event()
+
+        class Locked(Bank):
+            def __init__(self):
+                super().__init__()
+                self.mutex = threading.Lock()
+
+            def slow(self):
+                with self.mutex:
+                    entered.set()
+                    forking.wait(120)
+
+        original = Locked()
+        bank = self.replicate(original)
+        threading.Thread(target=bank.slow).start()
+        entered.wait(120)
+        hold_guard = Replica.hold_guard
+        with mock.patch.object(Replica, "hold_guard", lambda *args: forking.set() or hold_guard(*args)):
+            child = self.fork()
+        if child == 0:
+            os._exit(original.mutex.locked())
+        self.assertEqual((os.waitpid(child, 0)[1], bank.deposit("ann", 1)), (0, 1))
+
+    def test_the_stand_in_is_as_true_as_the_object_and_a_copy_takes_no_command(self):
+        class Todo(Bank):
+            @edgeraft.command
+            def add(self, name):
+                self.accounts[name] = 0
+                return self
+
+            def __len__(self):
+                return len(self.accounts)
+
+        todo = self.replicate(Todo(), on_command=lambda command: None)
+        self.assertFalse(todo)
+        self.assertRaises(RuntimeError, lambda: todo.add("ann").add("bob"))
+        self.assertEqual((bool(todo), todo.accounts), (True, {"ann": 0}))
 
     def test_asyncio(self):
         async def use():

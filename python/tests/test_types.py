@@ -20,6 +20,7 @@ from edgeraft._codec import TYPED, Codec
 Point = namedtuple("Point", "x y")
 Mode = enum.Enum("Mode", {"ON": "on", "OFF": "off"}, type=str)
 Days = enum.Flag("Days", "MON TUE")
+Pins = enum.IntFlag("Pins", "PUMP")
 
 
 @dataclasses.dataclass
@@ -83,7 +84,10 @@ STORED = [
     (timedelta(1, 2, 3), '["timedelta",1,2,3]'),
     (Point(1, (2,)), '["namedtuple","Point",{"x":1,"y":["tuple",2]}]'),
     (Mode.ON, '["enum","Mode","ON"]'),
-    (Days.MON | Days.TUE, '["enum","Days",3]'),
+    (Days.MON | Days.TUE, '["enum","Days",["MON","TUE"]]'),
+    (Days.TUE, '["enum","Days","TUE"]'),
+    (Days(0), '["enum","Days",0]'),
+    (Pins(9), '["enum","Pins",["PUMP",8]]'),
     (Job(1, {"a"}), '["dataclass","Job",{"bed":1,"tags":["set","a"]}]'),
     (Money(5), '["converted","Money",5]'),
 ]
@@ -133,7 +137,13 @@ class TestCodec(unittest.TestCase):
                 self.assertRaises(ValueError, self.decode, text)
         self.assertNotIn("antigravity", sys.modules)
 
+    def test_flags_that_were_stored_as_a_number(self):
+        self.assertEqual(self.decode('["enum","Days",3]'), Days.MON | Days.TUE)
+
     def test_edited_classes(self):
+        renumbered = enum.Flag("Days", "SUN MON TUE")
+        stored = self.codec.encode_state({"v": Days.MON | Days.TUE})
+        self.assertEqual(Codec(Classes(Box, [renumbered], {})).decode_state(stored)["v"], renumbered.MON | renumbered.TUE)
         self.assertEqual(self.decode('["dataclass","Job",{"bed":1}]'), Job(1))
         self.assertRaisesRegex(ValueError, "bed", self.decode, '["dataclass","Job",{}]')
         self.assertRaisesRegex(ValueError, "Mode.ECO", self.decode, '["enum","Mode","ECO"]')
