@@ -15,7 +15,9 @@ from unittest import mock
 import edgeraft
 from edgeraft import _interrupts
 from edgeraft._agent import Agent
+from edgeraft._checkpoints import store
 from edgeraft._http import run
+from edgeraft._remote import Remote
 from own_agent import PATIENCE, aside
 from test_edits import LARGE, EditTest
 
@@ -244,6 +246,23 @@ class TestOutcomes(OutcomeTest):
             drawn = [*notes.notes, notes.draw(4)]
         self.assertEqual((len(drawn), self.replicate(Notes()).notes, self.unsure()), (calls + 1, drawn, ""))
         self.assertEqual([command.result for command in heard[:calls]], drawn[:calls])
+
+    def test_an_outcome_does_not_follow_the_checkpoint_that_has_taken_its_place(self):
+        self.replicate(Notes()).__exit__()
+        self.by_curl("draw", 4)
+        offers = []
+        stores = []
+
+        async def full(remote, entry):
+            offers.append(entry)
+            raise edgeraft.Error("checkpoint_needed", "the log is full")
+
+        async def contested(remote, checkpoint):
+            stores.append(checkpoint)
+            return await store(remote, checkpoint) if len(stores) > 1 else "state_differs"
+
+        with mock.patch.object(Remote, "append_note", full), mock.patch.multiple("edgeraft._settler", store=contested, LAST_PAUSE=0.01):
+            self.assertEqual((self.replicate(Notes()).count(), len(offers)), (1, 1))
 
     def test_bytes_that_no_program_reads_change_nothing(self):
         notes = self.replicate(Notes())
