@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/agent"
@@ -38,18 +37,6 @@ func TestEditedApplyDoesNotChangeThePast(t *testing.T) {
 	p.stop()
 	s.check(os.Remove(outcome))
 	s.run(0, bank(1)).propose("5", "16") // each of the four commands pays the fee
-}
-
-func TestNoSnapshotStoresAnUncheckedReplay(t *testing.T) {
-	s := newSite(t, 1, 1)
-	p := s.run(0, bank(0))
-	for i := range 24 {
-		p.propose("1"+strings.Repeat(" ", 30_000), strconv.Itoa(i+1))
-	}
-	p.stop()
-	s.configs[0].Settings["limits.log_bytes"] = "1MiB" // a snapshot now falls due in the middle of the replay
-	s.run(0, bank(1)).failure("Sum is not as it was")
-	s.run(0, bank(0)).propose("1", "25")
 }
 
 // unsortedSet has its members in another order in each snapshot.

@@ -1,7 +1,11 @@
 package agent
 
 import (
+	"bytes"
 	"encoding/hex"
+	"os"
+	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/kv"
@@ -31,6 +35,35 @@ func TestSnapshotsStayAmongTheirKind(t *testing.T) {
 		for j, to := range kinds {
 			if got := to.acceptsSnapshot(newMachine(kv.New(kv.Options{}), from).Snapshot()); got != (i == j) {
 				t.Errorf("from kind %d to kind %d: accepted is %v", i, j, got)
+			}
+		}
+	}
+}
+
+func TestNoSnapshotStoresAnUncheckedReplay(t *testing.T) {
+	log := []raft.Entry{{Index: 1, Term: 1, Time: 5}, {Index: 2, Term: 1, Time: 7}}
+	whole := outcome{at: idOf(log[1]), version: 1, seal: "0123"}.encode()
+	for name, c := range map[string]struct {
+		file  []byte
+		waits bool
+	}{
+		"an outcome":                  {whole, true},
+		"one over a longer one":       {append(slices.Clone(whole), "ef 0\n"...), true},
+		"a torn one":                  {bytes.Replace(whole, []byte("0123"), []byte("0124"), 1), false},
+		"one of another cluster":      {outcome{at: entryID{2, 1, 9}, version: 1, seal: "0123"}.encode(), false},
+		"one beyond the device's log": {outcome{at: entryID{3, 1, 7}, version: 1, seal: "0123"}.encode(), false},
+	} {
+		p := &Program{app: newProgramApp(fixedApp{})}
+		p.app.outcomeFile = filepath.Join(t.TempDir(), outcomeName)
+		if err := os.WriteFile(p.app.outcomeFile, c.file, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		p.app.expectOutcome(log)
+		b := p.beside(kv.New(kv.Options{}))
+		for i, e := range log {
+			b.Apply(e)
+			if err := p.snapshotFailure(); (err != nil) != (c.waits && i == 0) {
+				t.Errorf("with %s, a snapshot at index %d has the error %v", name, e.Index, err)
 			}
 		}
 	}
