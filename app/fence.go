@@ -29,11 +29,11 @@ func (g *gateway) fenced(ctx context.Context, req *request, command []byte) ([]b
 	return command, g.needLevel(ctx, lock.LevelQueues)
 }
 
-// essenceOfFenced returns what identifies a fenced change under its idempotency key, or nil for the whole command. The
+// essenceOfFenced returns what identifies a fenced change under its idempotency key, or nil for any other change. The
 // fence is left out, because a program that restarts repeats its change with a new token. An ephemeral key has gone
 // with the old token, so its put is another change.
-func (g *gateway) essenceOfFenced(ctx context.Context, req *request, unfenced []byte) ([]byte, error) {
-	if _, isFenced := req.query["lock"]; !isFenced || req.key == "" || req.flag("ephemeral") {
+func (g *gateway) essenceOfFenced(ctx context.Context, req *request, unfenced, fenced []byte) ([]byte, error) {
+	if _, isFenced := req.query["lock"]; !isFenced || req.key == "" {
 		return nil, nil
 	}
 	hasLevel := func() bool { return g.Locks.State().Level() >= lock.LevelSubscriptions }
@@ -42,6 +42,9 @@ func (g *gateway) essenceOfFenced(ctx context.Context, req *request, unfenced []
 		if err := g.Node.Barrier(ctx); err != nil || !hasLevel() {
 			return nil, readFailure(err)
 		}
+	}
+	if req.flag("ephemeral") {
+		return fenced, nil
 	}
 	return unfenced, nil
 }

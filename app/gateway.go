@@ -76,7 +76,7 @@ func (g *gateway) commit(ctx context.Context, req *request, command []byte) (env
 	if err != nil {
 		return envelope.Result{}, kv.Result{}, err
 	}
-	essence, err := g.essenceOfFenced(ctx, req, command)
+	essence, err := g.essenceOfFenced(ctx, req, command, fenced)
 	if err != nil {
 		return envelope.Result{}, kv.Result{}, err
 	}
