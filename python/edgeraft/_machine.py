@@ -92,6 +92,14 @@ class Machine:
         finally:
             self.is_running = False
 
+    def abandon_run(self) -> None:
+        """Frees the object in a child that was forked during a method. No thread of the child will release that method's locks."""
+        if self.is_running:
+            self.is_running = False
+            for value in self._local.values():
+                if not isinstance(value, logging.Logger):
+                    value._at_fork_reinit()  # type: ignore[union-attr]  # The standard library resets its own locks so.
+
     def state(self) -> dict[str, Any]:
         return {name: value for name, value in vars(self.target).items() if name not in self._local}
 

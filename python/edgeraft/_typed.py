@@ -200,11 +200,11 @@ class Reader:
 
 
 def _flag_names(flags: Flag) -> Any:
-    """Returns the names of the bits that are set, because `auto()` renumbers them after an edit. Other bits stay a number."""
+    """Returns the names of the members that are set, because `auto()` renumbers them after an edit. Other bits stay a number."""
     parts: list[Any] = []
     rest = flags.value
-    for name, member in type(flags).__members__.items():
-        if member.value & rest and member.value & (member.value - 1) == 0:
+    for name, member in sorted(type(flags).__members__.items(), key=lambda item: bin(item[1].value).count("1")):
+        if member.value & rest and not member.value & ~flags.value:
             parts.append(name)
             rest &= ~member.value
     if rest or not parts:

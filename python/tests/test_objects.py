@@ -15,7 +15,6 @@ import edgeraft
 from common import ObjectTest
 from edgeraft._agent import Agent
 from edgeraft._asyncio import Asyncio
-from edgeraft._replica import Replica
 
 
 class Bank:
@@ -211,39 +210,44 @@ class TestObjects(ObjectTest):
     def test_a_forked_child_follows_anew(self):
         bank = self.replicate(Bank())
         bank.deposit("ann", 5)
-        with bank._edgeraft.replica.machine.running():  # The wait for a method may have timed out.
-            child = self.fork()
-            if child == 0:
-                try:
-                    os._exit(bank.deposit("ann", 2))
-                finally:
-                    os._exit(1)
+        child = self.fork()
+        if child == 0:
+            try:
+                os._exit(bank.deposit("ann", 2))
+            finally:
+                os._exit(1)
         self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 7)
         self.assertEqual(bank.deposit("ann", 1), 8)
 
-    def test_a_fork_waits_for_a_running_method(self):
-        entered, forking = threading.Event(), threading.Event()
+    def test_a_child_that_is_forked_during_a_method_has_neither_its_changes_nor_its_locks(self):
+        entered, forked = threading.Event(), threading.Event()
 
         class Locked(Bank):
             def __init__(self):
                 super().__init__()
                 self.mutex = threading.Lock()
+                self.others = threading.Condition()
+                self.event = threading.Event()
 
-            def slow(self):
+            def halfway(self):
                 with self.mutex:
+                    self.accounts["ann"] = 100
                     entered.set()
-                    forking.wait(120)
+                    forked.wait(120)
+                    del self.accounts["ann"]
 
         original = Locked()
         bank = self.replicate(original)
-        threading.Thread(target=bank.slow).start()
+        threading.Thread(target=bank.halfway).start()
         entered.wait(120)
-        hold_guard = Replica.hold_guard
-        with mock.patch.object(Replica, "hold_guard", lambda *args: forking.set() or hold_guard(*args)):
-            child = self.fork()
+        child = self.fork()
         if child == 0:
-            os._exit(original.mutex.locked())
-        self.assertEqual((os.waitpid(child, 0)[1], bank.deposit("ann", 1)), (0, 1))
+            try:
+                os._exit(bank.deposit("ann", 2) + original.mutex.locked())
+            finally:
+                os._exit(1)
+        forked.set()
+        self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 2)
 
     def test_the_stand_in_is_as_true_as_the_object_and_a_copy_takes_no_command(self):
         class Todo(Bank):

@@ -20,7 +20,7 @@ from edgeraft._codec import TYPED, Codec
 Point = namedtuple("Point", "x y")
 Mode = enum.Enum("Mode", {"ON": "on", "OFF": "off"}, type=str)
 Days = enum.Flag("Days", "MON TUE")
-Pins = enum.IntFlag("Pins", "PUMP")
+Pins = enum.IntFlag("Pins", {"ALL": 7, "PUMP": 1, "VALVES": 6})
 
 
 @dataclasses.dataclass
@@ -87,7 +87,7 @@ STORED = [
     (Days.MON | Days.TUE, '["enum","Days",["MON","TUE"]]'),
     (Days.TUE, '["enum","Days","TUE"]'),
     (Days(0), '["enum","Days",0]'),
-    (Pins(9), '["enum","Pins",["PUMP",8]]'),
+    (Pins(15), '["enum","Pins",["PUMP","VALVES",8]]'),
     (Job(1, {"a"}), '["dataclass","Job",{"bed":1,"tags":["set","a"]}]'),
     (Money(5), '["converted","Money",5]'),
 ]
