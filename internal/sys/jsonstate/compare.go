@@ -44,7 +44,7 @@ func compare(state, restored reflect.Value) *fault {
 func (c *comparer) differs(format string, args ...any) *fault {
 	cure := "store another value there"
 	if t := c.decoder; t != nil {
-		cure = fmt.Sprintf("give %s JSON methods that store and restore all of it", t)
+		cure = fmt.Sprintf("give %s JSON methods that store and restore all of it, or a method Equal", t)
 		if shapeOf(t).encodesItself && !encodes(t) {
 			cure += ", put only pointers to it in a map"
 		}
@@ -179,7 +179,7 @@ func (c *comparer) collections(a, b reflect.Value) *fault {
 	if a.Kind() != reflect.Array && !a.IsNil() {
 		size := uintptr(1) // stands for the header of a map
 		if a.Kind() == reflect.Slice {
-			size = uintptr(a.Len()) * a.Type().Elem().Size()
+			size = uintptr(a.Cap()) * a.Type().Elem().Size() // append writes to the spare capacity
 		}
 		if isNew, f := c.enter(a, b, size); !isNew {
 			return f

@@ -21,7 +21,7 @@ func checkKept(stored, kept []byte, grown bool) error {
 		return nil
 	}
 	if f := findDropped(treeOf(stored), treeOf(kept), grown); f != nil {
-		return fmt.Errorf("%w: %w. To give the value up, add a version with agent.Versions", ErrDropped, f)
+		return fmt.Errorf("%w: %w. To change or drop the value, add a version with agent.Versions", ErrDropped, f)
 	}
 	return nil
 }
@@ -34,23 +34,23 @@ func treeOf(text []byte) (tree any) {
 	return tree
 }
 
-// findDropped looks for what package json drops without an error: unknown members, the elements beyond an array's
-// length, and the digits beyond a float's precision.
+// findDropped looks for what decoding has dropped or changed without an error, such as an unknown member, the digits
+// beyond a float's precision, or a text that an edited UnmarshalText does not know. A stored null has no value to lose.
 func findDropped(stored, kept any, grown bool) *fault {
 	switch stored := stored.(type) {
+	case nil:
+		return nil
 	case map[string]any:
 		kept, _ := kept.(map[string]any)
 		return findDroppedMember(stored, kept, grown)
 	case []any:
-		if kept, isList := kept.([]any); isList {
-			return findDroppedElement(stored, kept, grown)
-		}
-	case json.Number:
-		if kept, isNumber := kept.(json.Number); isNumber && isRounded(stored, kept) {
-			return faultf("is %.40s, and would become %.40s; give the field a type that holds it", stored, kept)
-		}
+		kept, _ := kept.([]any)
+		return findDroppedElement(stored, kept, grown)
 	}
-	return nil
+	if stored == kept || isSameNumber(stored, kept) || (kept == nil && isBlank(stored)) {
+		return nil
+	}
+	return faultf("is %.40q, and would become %.40q; give the field a type that holds it", fmt.Sprint(stored), fmt.Sprint(kept))
 }
 
 // findDroppedMember matches names as package json does. With the option case:strict, a name in another case stays blank.
@@ -65,7 +65,7 @@ func findDroppedMember(stored, kept map[string]any, grown bool) *fault {
 			value, isKept = folded[strings.ToLower(name)]
 			isKept = isKept && isBlank(value) == isBlank(stored[name])
 		}
-		if !isKept && (grown || !isBlank(stored[name])) {
+		if !isKept && stored[name] != nil && (grown || !isBlank(stored[name])) {
 			return faultf("has no field in this program; keep the field, and after a rename give it the tag `json:%.40q`", name).below("." + name)
 		}
 		if f := findDropped(stored[name], value, grown); f != nil {
@@ -98,22 +98,13 @@ func sortedTexts(elements []any) (texts []string) {
 	return texts
 }
 
-// isRounded reports whether kept is another number than stored, and the nearest float to it.
-func isRounded(stored, kept json.Number) bool {
-	if stored == kept {
-		return false
-	}
-	exact, isExact := new(big.Rat).SetString(stored.String())
-	other, isOther := new(big.Rat).SetString(kept.String())
-	if !isExact || !isOther || exact.Cmp(other) == 0 {
-		return false
-	}
-	long, _ := exact.Float64()
-	short, _ := exact.Float32()
-	return slices.ContainsFunc([]any{long, short}, func(nearest any) bool {
-		text, _ := marshal(nearest) // nil for an infinity
-		return string(text) == kept.String()
-	})
+// isSameNumber ignores the notation, as in 1.0 and 1.
+func isSameNumber(stored, kept any) bool {
+	a, _ := stored.(json.Number)
+	b, _ := kept.(json.Number)
+	exact, isExact := new(big.Rat).SetString(a.String())
+	other, isOther := new(big.Rat).SetString(b.String())
+	return isExact && isOther && exact.Cmp(other) == 0
 }
 
 // isBlank reports whether omitempty leaves a decoded JSON value out.

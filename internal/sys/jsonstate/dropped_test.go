@@ -35,6 +35,8 @@ func TestStoredValueThatTheTypeDropsIsRefused(t *testing.T) {
 		Strict int `json:",case:strict"`
 		Short  float32
 		Two    [2]int
+		Mode   folded
+		Text   float32   `json:",string"`
 		Set    reversing `json:",omitempty"`
 	}
 	for text, want := range map[string]string{
@@ -47,8 +49,10 @@ func TestStoredValueThatTheTypeDropsIsRefused(t *testing.T) {
 		`{"Temp":21}`:                                 "`json:\"Temp\"`",
 		`{"strict":1}`:                                "state.strict has no field",
 		`{"Short":0.1}`:                               "",
-		`{"Short":16777217}`:                          "would become 16777216",
-		`{"Any":{"id":9007199254740993}}`:             "would become 9007199254740992",
+		`{"Short":16777217}`:                          "would become \"16777216\"",
+		`{"Any":{"id":9007199254740993}}`:             "would become \"9007199254740992\"",
+		`{"Mode":"AUTO"}`:                             `state.Mode is "AUTO", and would become "auto"`,
+		`{"Text":"16777217"}`:                         "state.Text is",
 		`{"Two":[1,2,3]}`:                             "state.Two has 3 elements",
 		`{"Set":[{"a":1},{"b":1}]}`:                   "",
 	} {

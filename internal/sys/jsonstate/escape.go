@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"math"
 	"reflect"
+	"regexp"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -23,6 +24,9 @@ const mark = "\x00"
 var standIns = []struct{ real, stored float64 }{
 	{math.NaN(), 0x1.edce04p+127}, {math.Inf(1), 0x1.edce02p+127}, {math.Inf(-1), -0x1.edce02p+127},
 }
+
+// anyEscape matches the JSON of a stand-in of either precision, or of a string that begins with mark.
+var anyEscape = regexp.MustCompile(`3\.281895\d*e\+38|[^\\]"\\u0000|^"\\u0000`)
 
 // taggable has the types that may be in an interface, by their names. Stored data can name no other.
 var taggable = func() map[string]reflect.Type {
@@ -121,6 +125,11 @@ func tag(r rewriter, v reflect.Value) *fault {
 func unescape(r rewriter, v reflect.Value) *fault {
 	switch {
 	case shapeOf(v.Type()).encodesItself:
+		// Such a value is never escaped, so the type has got its methods after the snapshot.
+		if text, _ := marshal(v.Addr().Interface()); anyEscape.Match(text) {
+			return faultf("has an escape, as for NaN, which the JSON methods of %s would take for data; "+
+				"start the program without those methods, and remove that value first", v.Type())
+		}
 	case v.CanFloat():
 		for _, s := range standIns {
 			if v.Float() == s.stored {

@@ -7,7 +7,7 @@
 //
 //   - The type must have no field that JSON leaves out (typecheck.go).
 //   - A snapshot must decode to a state that equals the original (compare.go).
-//   - A stored snapshot must have no value that the type drops (dropped.go).
+//   - A stored snapshot must have no value that the type drops or changes (dropped.go).
 package jsonstate
 
 import (
@@ -23,21 +23,32 @@ const escapedHeader = "edgeraft-json-1\n"
 
 // Codec encodes and decodes the states of one type. Its methods must not be called at the same time.
 type Codec[State any] struct {
-	flaw  *fault  // of the type
-	first []byte  // the first state; nil if it is unknown
-	maps  [][]int // see omittedMaps
-	grown bool
+	flaw       *fault     // of the type
+	hasMethods bool       // a part of the type other than a time has JSON methods
+	first      []byte     // the first state; nil if it is unknown
+	maps       [][]member // see isOmittedMap
+	defaults   [][]member // see isOmittedDefault
+	grown      bool
 }
 
 // New returns a Codec for a state.
 func New[State any](first *State) *Codec[State] {
+	types := map[reflect.Type]bool{}
+	v := reflect.ValueOf(first).Elem()
 	c := &Codec[State]{
-		flaw: checkType(reflect.TypeFor[State](), map[reflect.Type]bool{}),
-		maps: omittedMaps(reflect.ValueOf(first).Elem(), map[reflect.Type]bool{}),
+		flaw:     checkType(v.Type(), types),
+		maps:     findFields(v, isOmittedMap, map[reflect.Type]bool{}),
+		defaults: findFields(v, isOmittedDefault, map[reflect.Type]bool{}),
+	}
+	for t := range types {
+		c.hasMethods = c.hasMethods || (t != timeType && shapeOf(t).custom())
 	}
 	c.first, _ = marshal(first) // EncodeFirst reports the error
 	return c
 }
+
+// Clone returns a Codec that may be used beside this one.
+func (c *Codec[State]) Clone() *Codec[State] { return new(*c) }
 
 // Grown reports whether the last decoded state has a first value that its data lacks.
 func (c *Codec[State]) Grown() bool { return c.grown }
@@ -63,15 +74,37 @@ func (c *Codec[State]) Encode(state *State) ([]byte, error) {
 	if c.flaw != nil {
 		return nil, c.flaw
 	}
-	if data, err := marshal(state); err == nil && verify(state, data) == nil {
-		return data, nil
+	if data, err := marshal(state); err == nil {
+		if data, err = c.finish(state, data); err == nil {
+			return data, nil
+		}
 	}
 	data, err := marshalEscaped(*state)
-	if err == nil {
-		err = verify(state, data)
-	}
 	if err != nil {
 		return nil, err
+	}
+	return c.finish(state, data)
+}
+
+// finish completes a snapshot, and fails unless the next start will take it for the same state.
+func (c *Codec[State]) finish(state *State, data []byte) ([]byte, error) {
+	text, escaped := bytes.CutPrefix(data, []byte(escapedHeader))
+	data = markOmitted(reflect.ValueOf(state).Elem(), text, c.defaults)
+	if escaped {
+		data = append([]byte(escapedHeader), data...)
+	}
+	if err := verify(state, data); err != nil {
+		return nil, err
+	}
+	if !c.hasMethods {
+		return data, nil
+	}
+	restored := new(State)
+	_ = unmarshal(text, restored) // verify has decoded it
+	if again, err := marshal(restored); err == nil && !bytes.Equal(text, again) {
+		if f := findDropped(treeOf(text), treeOf(again), false); f != nil {
+			return nil, fmt.Errorf("state%s has other JSON after a restart; give its type JSON methods that write one form of each value", f.path)
+		}
 	}
 	return data, nil
 }

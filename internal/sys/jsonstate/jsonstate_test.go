@@ -64,6 +64,8 @@ type (
 	forgetful struct{ kept, lost int }
 	// folded has two forms for one value.
 	folded struct{ text string }
+	// spelled is read in another form than it is written.
+	spelled struct{ text string }
 	// indexed rebuilds its index, which shares memory with the list.
 	indexed struct {
 		Items  []inner
@@ -85,6 +87,9 @@ func (f *forgetful) UnmarshalJSON(b []byte) error      { return json.Unmarshal(b
 func (f folded) MarshalText() ([]byte, error)          { return []byte(strings.ToLower(f.text)), nil }
 func (f *folded) UnmarshalText(b []byte) error         { f.text = string(b); return nil }
 func (f folded) Equal(other folded) bool               { return strings.EqualFold(f.text, other.text) }
+func (s spelled) MarshalText() ([]byte, error)         { return []byte(s.text), nil }
+func (s *spelled) UnmarshalText(b []byte) error        { s.text = strings.ToLower(string(b)); return nil }
+func (s spelled) Equal(other spelled) bool             { return strings.EqualFold(s.text, other.text) }
 func (r *ringed) UnmarshalJSON([]byte) error           { r.self = r; return nil }
 
 func (x *indexed) UnmarshalJSON(data []byte) error {
@@ -110,7 +115,7 @@ func TestStateThatJSONKeepsHasItsBytes(t *testing.T) {
 		"a method Equal":           travel([]folded{{"Ann"}}),
 		"an index that is rebuilt": travel(indexed{items, &items[1]}),
 		"a cycle that is rebuilt":  travel(ring),
-		"parts of one list":        travel([][]inner{items[:1], items[1:], items[:0]}),
+		"parts of one list":        travel([][]inner{items[:1:1], items[1:], items[:0:0]}),
 		"fractions":                travel([]*big.Rat{new(big.Rat), big.NewRat(1, 3)}),
 		"addresses": travel(struct {
 			IP  net.IP
@@ -224,6 +229,7 @@ func TestTypeThatJSONLeavesOutIsRefused(t *testing.T) {
 	for want, got := range map[string]trip{
 		"state.n is unexported":          travel(opaque{1}),
 		"state[...].total is unexported": travel([]account{{"ann", 1}}),
+		"than sync.Once":                 travel(&struct{ Bonus sync.Once }{}),
 		"than atomic.Int64":              travel(struct{ N *atomic.Int64 }{}),
 		"state.inner cannot be decoded":  travel(struct{ *inner }{}),
 		"state.left.N is not stored": travel(struct {
@@ -251,6 +257,7 @@ func TestValueThatComesBackChangedIsRefused(t *testing.T) {
 		`state[1] is "4", and comes back as "2"`:                                travel([]halved{0, 4}),
 		`state[0].N is "1"`:                                                     travel([]oneWay{{1}}),
 		`state[0] is "1", and comes back as "0"`:                                travel([]level{1}),
+		"state[0] has other JSON":                                               travel([]spelled{{"Ann"}}),
 		"state cannot be decoded":                                               travel([]level{0}),
 		`state[0].lost is "2", and comes back as "0"; give jsonstate.forgetful`: travel([]forgetful{{1, 2}}),
 		`state["a"].abs has the length 1`:                                       travel(map[string]big.Int{"a": *big.NewInt(1)}),
@@ -280,6 +287,7 @@ func TestSharedMemoryIsRefused(t *testing.T) {
 	for name, got := range map[string]trip{
 		"two pointers":        travel([]*inner{&items[0], &items[0]}),
 		"two slices":          travel([][]inner{items, items[1:]}),
+		"spare capacity":      travel([][]inner{items, items[:0]}),
 		"a pointer to a part": travel(shop{Items: items, Newest: &items[1]}),
 		"one map":             travel(shop{Old: prices, New: prices}),
 		"one omitted map":     travel(shop{Old: empty, New: empty}),
@@ -312,6 +320,44 @@ func TestOmittedMapComesBackEmpty(t *testing.T) {
 	err := New(&state).Decode([]byte(`{"In":{}}`), &state, false)
 	if err != nil || !reflect.DeepEqual(state.In, &maps{Made: map[string]int{}}) {
 		t.Errorf("%#v, %v", state.In, err)
+	}
+}
+
+func TestOmittedZeroOutlastsTheRemovalOfItsOption(t *testing.T) {
+	type before struct {
+		Armed bool `json:",omitempty"`
+		In    struct {
+			Limit *int  `json:",omitempty"`
+			Last  inner `json:",omitzero"`
+		}
+	}
+	type after struct {
+		Armed bool
+		In    struct {
+			Limit *int
+			Last  inner
+		}
+		New int
+	}
+	first := before{Armed: true}
+	first.In.Limit = new(60)
+	first.In.Last = inner{1}
+	data, err := New(&first).Encode(&before{})
+	got := after{Armed: true, New: 1}
+	got.In.Limit = new(60)
+	got.In.Last = inner{1}
+	if err := errors.Join(err, New(&got).Decode(data, &got, false)); err != nil || got != (after{New: 1}) {
+		t.Errorf("%s gives %+v, %v", data, got, err)
+	}
+}
+
+func TestNewMethodsDoNotTakeAnEscapeForData(t *testing.T) {
+	for _, value := range []any{math.Inf(1), 5, "\xff"} {
+		stored := travel([][]any{{value}})
+		var got []json.RawMessage
+		if err := New(&got).Decode(stored.data, &got, true); !strings.Contains(fmt.Sprint(err), "state[0] has an escape") {
+			t.Errorf("%s gives %s, %v", stored.data, got, err)
+		}
 	}
 }
 

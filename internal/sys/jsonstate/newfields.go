@@ -17,8 +17,8 @@ func fillNewFields(restored reflect.Value, text, first []byte, firstEscaped bool
 		return false
 	}
 	var had, has map[string]json.RawMessage
-	if json.Unmarshal(first, &had) != nil || len(had) == 0 || json.Unmarshal(text, &has) != nil {
-		return false // the first state is unknown; text was decoded into this struct, so it is an object or null
+	if json.Unmarshal(first, &had) != nil || len(had) == 0 || json.Unmarshal(text, &has) != nil || has == nil {
+		return false // the first state is unknown, or the struct is stored as null
 	}
 	for _, m := range shapeOf(restored.Type()).members {
 		part, err := restored.FieldByIndexErr(m.index)
@@ -41,41 +41,6 @@ func fillNewFields(restored reflect.Value, text, first []byte, firstEscaped bool
 		}
 	}
 	return filled
-}
-
-// omittedMaps returns the indexes of the fields in a first state that have a map which JSON omits while it is empty.
-func omittedMaps(first reflect.Value, outer map[reflect.Type]bool) (indexes [][]int) {
-	first = reflect.Indirect(first)
-	if first.Kind() != reflect.Struct || outer[first.Type()] || shapeOf(first.Type()).custom() {
-		return nil
-	}
-	outer[first.Type()] = true
-	defer delete(outer, first.Type())
-	for _, m := range shapeOf(first.Type()).members {
-		part, err := first.FieldByIndexErr(m.index)
-		if err != nil { // an embedded pointer is nil
-			continue
-		}
-		if part.Kind() == reflect.Map && !part.IsNil() && hasOption(m.field, "omitempty") {
-			indexes = append(indexes, m.index)
-		}
-		for _, inner := range omittedMaps(part, outer) {
-			indexes = append(indexes, slices.Concat(m.index, inner))
-		}
-	}
-	return indexes
-}
-
-// makeMaps replaces nil by an empty map in the fields of omittedMaps, so that Apply can write to them.
-func makeMaps(restored reflect.Value, indexes [][]int) {
-	if restored = reflect.Indirect(restored); !restored.IsValid() {
-		return
-	}
-	for _, index := range indexes {
-		if part, err := restored.FieldByIndexErr(index); err == nil && part.IsNil() {
-			part.Set(reflect.MakeMap(part.Type()))
-		}
-	}
 }
 
 // findMember matches names as package json does.

@@ -13,10 +13,13 @@ const lackedByOld = "If the program has run before, its snapshots lack this fiel
 // and most URLs have no user, so the comparison judges those.
 func checkType(t reflect.Type, seen map[reflect.Type]bool) *fault {
 	s := shapeOf(t)
-	if seen[t] || s.custom() || t == reflect.TypeFor[url.Userinfo]() {
+	if seen[t] {
 		return nil
 	}
 	seen[t] = true
+	if s.custom() || t == reflect.TypeFor[url.Userinfo]() {
+		return nil
+	}
 	switch t.Kind() {
 	case reflect.Pointer:
 		return checkType(t.Elem(), seen)

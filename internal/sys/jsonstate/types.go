@@ -15,7 +15,7 @@ import (
 
 // stateless has the types that hold no part of a state.
 var stateless = []reflect.Type{
-	reflect.TypeFor[sync.Mutex](), reflect.TypeFor[sync.RWMutex](), reflect.TypeFor[sync.Locker](), reflect.TypeFor[sync.Once](),
+	reflect.TypeFor[sync.Mutex](), reflect.TypeFor[sync.RWMutex](), reflect.TypeFor[sync.Locker](),
 	reflect.TypeFor[sync.Cond](), reflect.TypeFor[sync.WaitGroup](), reflect.TypeFor[sync.Pool](),
 }
 
