@@ -55,6 +55,11 @@ func (a *jsonApp[State]) Grown() bool { return a.codec.Grown() }
 // Sums implements appstate.Checked.
 func (a *jsonApp[State]) Sums() map[string]uint64 { return jsonstate.Sums(a.state) }
 
+// Scratch implements appstate.Checked.
+func (a *jsonApp[State]) Scratch() appstate.App {
+	return &jsonApp[State]{state: new(State), codec: a.codec.Clone()}
+}
+
 func mustEncode(data []byte, err error) []byte {
 	if err != nil {
 		panic(err)
@@ -70,7 +75,7 @@ func (a *jsonApp[State]) Restore(data []byte) error {
 		return &appstate.DropError{Reason: err, Allow: func() { a.mayDrop = true }}
 	}
 	if err != nil {
-		return fmt.Errorf("restore the state: %w", err)
+		return fmt.Errorf("restore the state: %w; give that field its earlier type again, and convert it to a new field in the Upgrade of a version", err)
 	}
 	return nil
 }

@@ -149,6 +149,39 @@ func TestRestoreInTheLogIsNotUndoneByAnEdit(t *testing.T) {
 	s.run(0, renamedBank()).failure(`json:"Sum"`)
 }
 
+func TestBackupWithAFieldThatTheProgramLacksIsRefused(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.run(0, bank(0))
+	p.propose("5", "5")
+	backup := p.backup()
+	p.stop()
+	s.configs[0].Dir = testenv.ShortDir(t)
+	p = s.run(0, renamedBank())
+	wantError(t, p.restore(backup), "nothing was restored", `json:"Sum"`)
+	p.propose("", "0")
+}
+
+func TestRollbackKeepsAFieldThatTheNewVersionDrops(t *testing.T) {
+	for name, prepare := range map[string]func(*process){"of a snapshot": (*process).snapshot, "of the log": func(*process) {}} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, 2, 2)
+			a := s.run(0, bank(0))
+			s.run(1, bank(0))
+			a.voters(2)
+			a.propose("5", "5")
+			prepare(a)
+			a.stop()
+			for range 2 { // the first run must leave the evidence
+				a = s.run(0, agent.Versions(renamedBank(), nil))
+				s.check(a.agent.Read(s.ctx, func() {}))
+				a.finding("state_unstorable", "version 1, which is still in force")
+				a.stop()
+			}
+			s.run(0, bank(0)).propose("1", "6")
+		})
+	}
+}
+
 func TestNewFieldKeepsItsFirstValue(t *testing.T) {
 	t.Parallel()
 	state := struct{ Sum, Limit int }{Sum: 1, Limit: 60}

@@ -48,6 +48,9 @@ func (v *versions) Grown() bool { return appstate.Grown(v.App) }
 // Sums implements appstate.Checked.
 func (v *versions) Sums() map[string]uint64 { return appstate.Sums(v.App) }
 
+// Scratch implements appstate.Checked.
+func (v *versions) Scratch() appstate.App { return appstate.Scratch(v.App) }
+
 // Upgrade implements Upgrader.
 func (v *versions) Upgrade(version int) {
 	if app, ok := v.App.(Upgrader); ok {

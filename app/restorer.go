@@ -39,6 +39,12 @@ type backupConverter interface {
 	ConvertBackup(file io.Reader) (io.Reader, error)
 }
 
+// backupChecker is a Node that may contain the App of a program, which must be able to keep all values of a backup.
+type backupChecker interface {
+	HasOwnApp() bool
+	CheckBackup(data []byte) error
+}
+
 // run restores the backup in body.
 func (r *restorer) run(body io.Reader) (restored api.Restored, err error) {
 	if node, ok := r.server.Node.(backupConverter); ok {
@@ -101,12 +107,18 @@ func (r *restorer) run(body io.Reader) (restored api.Restored, err error) {
 // its own check.
 func (r *restorer) stage() (sum [sha256.Size]byte, err error) {
 	hash, buffer := sha256.New(), make([]byte, min(restorePiece, r.server.MaxValueBytes+kv.MaxOverhead))
+	checker, checks := r.server.Node.(backupChecker)
+	checks = checks && checker.HasOwnApp()
+	var whole []byte
 	for offset := 0; offset < r.plan.Size; {
 		piece := buffer[:min(len(buffer), r.plan.Size-offset)]
 		if _, err := io.ReadFull(r.from, piece); err != nil {
 			return sum, err
 		}
 		hash.Write(piece)
+		if checks {
+			whole = append(whole, piece...)
+		}
 		if _, err := r.commit(r.plan.Piece(offset, piece)); err != nil {
 			return sum, err
 		}
@@ -114,6 +126,11 @@ func (r *restorer) stage() (sum [sha256.Size]byte, err error) {
 	}
 	if _, err := r.from.Read(buffer[:1]); !errors.Is(err, io.EOF) {
 		return sum, err
+	}
+	if checks {
+		if err := checker.CheckBackup(whole); err != nil {
+			return sum, badRequest("nothing was restored, because %v", err)
+		}
 	}
 	return [sha256.Size]byte(hash.Sum(nil)), nil
 }

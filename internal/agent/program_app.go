@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -67,6 +68,8 @@ type programApp struct {
 	failed error  // why the state is unusable
 	stack  []byte // of the panic in failed
 
+	hasDropped bool // the program lacks a value of an older version; replace and checkReplay set it
+
 	outcomeFile string
 	expected    *outcome      // expectOutcome sets it, and passOutcome clears it
 	last        entryID       // of the last change; takeOutcome and replace clear it
@@ -112,7 +115,7 @@ func (a *programApp) replace(version int, data []byte, inner func() error) error
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	old, unstorable := a.snapshot()
-	err := appstate.Restore(a.app, data, version < a.newest)
+	dropped, err := appstate.Restore(a.app, data, version < a.newest)
 	if _, drops := errors.AsType[*appstate.DropError](err); drops {
 		// The log may have a restore that succeeded before an edit. Merely to refuse it now would change the past.
 		a.failed = err
@@ -133,6 +136,7 @@ func (a *programApp) replace(version int, data []byte, inner func() error) error
 	a.version.Store(int64(version))
 	a.used.Store(true)
 	a.last = entryID{}
+	a.hasDropped = dropped
 	a.checks.forget()
 	a.checks.size.Store(int64(len(data)))
 	return nil
@@ -164,7 +168,7 @@ func (b *beside) Apply(e raft.Entry) (result []byte) {
 	b.program.checks.grown += len(command)
 	b.program.change(e, func() error {
 		own := e
-		own.Data = command
+		own.Data = slices.Clip(command) // the state may keep it, and the next entry may follow it in memory
 		result = b.program.apply(own)
 		return nil
 	})

@@ -78,6 +78,7 @@ func (a *programApp) checkReplay() error {
 	parts := appstate.Fields(a.app)
 	field := parts.Differing(expected.seal, expected.version < a.newest)
 	if parts == nil || field == "" || a.isUnsteady(parts) {
+		a.hasDropped = a.hasDropped || (parts != nil && field == "" && parts.Differing(expected.seal, false) != "")
 		return nil
 	}
 	return fmt.Errorf("after the replay of the commands, %s is not as it was in the last run. Its declaration, its initial value or Apply "+
@@ -108,7 +109,7 @@ func (a *programApp) passOutcome(applied raft.Index) {
 func (a *programApp) takeOutcome() (o outcome, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.last == (entryID{}) || a.expected != nil || a.failed != nil {
+	if a.last == (entryID{}) || a.expected != nil || a.failed != nil || a.isIncomplete() {
 		return o, false
 	}
 	o = outcome{at: a.last, version: a.inForce(), seal: string(appstate.Fields(a.app).Seal())}

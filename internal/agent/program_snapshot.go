@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 
 	"github.com/edgeraft/edgeraft/internal/sys/appstate"
@@ -19,6 +20,9 @@ type snapshots struct {
 // snapshot returns the state of the App. The caller holds mu for writing, because a reader may fill a cache.
 func (a *programApp) snapshot() ([]byte, error) {
 	data, err := appstate.Take(a.app)
+	if a.isIncomplete() {
+		err = fmt.Errorf("the program has dropped a field of version %d, which is still in force; upgrade or remove the other devices", a.inForce())
+	}
 	if err != nil {
 		a.snapshots.failure.Store(&err)
 		return nil, err
@@ -27,6 +31,9 @@ func (a *programApp) snapshot() ([]byte, error) {
 	a.checks.size.Store(int64(len(data)))
 	return data, nil
 }
+
+// isIncomplete reports whether the state lacks a value that an older program may still need. The caller holds mu.
+func (a *programApp) isIncomplete() bool { return a.hasDropped && a.inForce() < a.newest }
 
 // unstorable returns why the last snapshot of the App has failed, or nil.
 func (p *Program) unstorable() error {

@@ -112,8 +112,8 @@ func (m *machine) restore(e api.ObjectEvent) (err error) {
 	if m.pieces = nil; e.Number == 0 {
 		state = m.first
 	}
-	if err := appstate.Restore(m.app, state, e.Version < m.newest); err != nil {
-		return fmt.Errorf("restore the checkpoint at %d: %w; run a program that can read this state", e.Number, err)
+	if _, err := appstate.Restore(m.app, state, e.Version < m.newest); err != nil {
+		return fmt.Errorf("restore the checkpoint at %d: %w; nothing is lost, so run a program of version %d that can read this state", e.Number, err, m.newest)
 	}
 	m.at = api.Position{Lineage: e.Lineage, Number: e.Number}
 	m.version = e.Version

@@ -24,6 +24,8 @@ type Checked interface {
 	Grown() bool
 	// Sums returns checksums of the parts of the state by their names, or nil. See jsonstate.Sums.
 	Sums() map[string]uint64
+	// Scratch returns an App of the same type with a state of its own, on which a Restore can be tried. It may be nil.
+	Scratch() App
 }
 
 // DropError is the error of a Restore that would lose a value of the snapshot. Like a panic, it passes through the types
@@ -37,13 +39,13 @@ type DropError struct {
 func (e *DropError) Error() string { return e.Reason.Error() }
 
 // Restore replaces the state. Only a snapshot of an older version than the App's may have values that the App drops.
-func Restore(app App, snapshot []byte, isOlder bool) error {
-	err := app.Restore(snapshot)
+func Restore(app App, snapshot []byte, isOlder bool) (dropped bool, err error) {
+	err = app.Restore(snapshot)
 	if drop, ok := errors.AsType[*DropError](err); ok && isOlder {
 		drop.Allow()
-		return app.Restore(snapshot)
+		return true, app.Restore(snapshot)
 	}
-	return err
+	return false, err
 }
 
 // Take returns a snapshot. After an error only the commands can bring the state back.
@@ -70,6 +72,14 @@ func Grown(app App) bool {
 func Sums(app App) map[string]uint64 {
 	if checked, ok := app.(Checked); ok {
 		return checked.Sums()
+	}
+	return nil
+}
+
+// Scratch is Checked.Scratch for any App.
+func Scratch(app App) App {
+	if checked, ok := app.(Checked); ok {
+		return checked.Scratch()
 	}
 	return nil
 }
