@@ -53,7 +53,9 @@ func (a *jsonApp[State]) FirstSnapshot() []byte { return mustEncode(a.codec.Enco
 func (a *jsonApp[State]) Grown() bool { return a.codec.Grown() }
 
 // Sums implements appstate.Checked.
-func (a *jsonApp[State]) Sums() map[string]uint64 { return jsonstate.Sums(a.state) }
+func (a *jsonApp[State]) Sums(byFields bool) map[string]uint64 {
+	return jsonstate.Sums(a.state, byFields)
+}
 
 // Scratch implements appstate.Checked.
 func (a *jsonApp[State]) Scratch() appstate.App {

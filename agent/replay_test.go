@@ -2,11 +2,13 @@ package agent_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/agent"
@@ -67,4 +69,29 @@ func TestReplayOfAnUnsortedSetIsNoEdit(t *testing.T) {
 		p.propose("add", strconv.Itoa(20*(run+1)))
 		p.stop()
 	}
+}
+
+// aged adds a member to its JSON that is another one in each run.
+type aged struct{ Sum int }
+
+var age atomic.Int64
+
+func (a aged) MarshalJSON() ([]byte, error) {
+	return fmt.Appendf(nil, `{"Sum":%d,"Age":%d}`, a.Sum, age.Load()), nil
+}
+
+func TestDerivedMemberIsNoEdit(t *testing.T) {
+	s := newSite(t, 1, 1)
+	run := func(fee int) *process {
+		age.Add(1)
+		state := new(aged)
+		return s.run(0, agent.JSON(state, (*account)(state).withFee(fee)))
+	}
+	p := run(0)
+	p.propose("5", "5")
+	p.snapshot()
+	p.propose("5", "10")
+	p.stop()
+	run(1).failure("Sum is not as it was")
+	run(0).propose("5", "15")
 }

@@ -46,7 +46,7 @@ func (v *versions) FirstSnapshot() []byte { return appstate.FirstSnapshot(v.App)
 func (v *versions) Grown() bool { return appstate.Grown(v.App) }
 
 // Sums implements appstate.Checked.
-func (v *versions) Sums() map[string]uint64 { return appstate.Sums(v.App) }
+func (v *versions) Sums(byFields bool) map[string]uint64 { return appstate.Sums(v.App, byFields) }
 
 // Scratch implements appstate.Checked.
 func (v *versions) Scratch() appstate.App { return appstate.Scratch(v.App) }

@@ -23,7 +23,7 @@ type Checked interface {
 	// Grown reports whether the last Restore has given a new field its first value.
 	Grown() bool
 	// Sums returns checksums of the parts of the state by their names, or nil. See jsonstate.Sums.
-	Sums() map[string]uint64
+	Sums(byFields bool) map[string]uint64
 	// Scratch returns an App of the same type with a state of its own, on which a Restore can be tried. It may be nil.
 	Scratch() App
 }
@@ -69,9 +69,9 @@ func Grown(app App) bool {
 }
 
 // Sums is Checked.Sums for any App.
-func Sums(app App) map[string]uint64 {
+func Sums(app App, byFields bool) map[string]uint64 {
 	if checked, ok := app.(Checked); ok {
-		return checked.Sums()
+		return checked.Sums(byFields)
 	}
 	return nil
 }

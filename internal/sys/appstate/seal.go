@@ -22,14 +22,14 @@ const (
 // Parts has the checksums of the parts of a state. A name ends with a space and the form of the part.
 type Parts map[string]uint64
 
-// Fields returns the parts of a Checked App, and nil for any other.
-func Fields(app App) Parts { return Parts(Sums(app)).folded() }
+// Fields returns the parts of a Checked App whose snapshots of one state may differ, and nil for any other App.
+func Fields(app App) Parts { return Parts(Sums(app, true)).folded() }
 
 // PartsOf returns nil for a state that cannot be encoded. An App with its own Snapshot has a single part for each of
 // its versions.
 func PartsOf(app App, version int) Parts {
-	if parts := Fields(app); parts != nil {
-		return parts
+	if parts := Sums(app, false); parts != nil {
+		return Parts(parts).folded()
 	}
 	state, err := Take(app)
 	if err != nil {

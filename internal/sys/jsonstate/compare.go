@@ -114,6 +114,9 @@ func (c *comparer) content(a, b reflect.Value) *fault {
 			return nil
 		}
 	case reflect.String:
+		if a.Type() == reflect.TypeFor[json.Number]() && a.String() == "" && b.String() == "0" { // both are the zero
+			return nil
+		}
 		if !a.Equal(b) && !utf8.ValidString(a.String()) && c.decoder == nil {
 			return faultf("is not valid UTF-8; remove such bytes with strings.ToValidUTF8, or use a []byte")
 		}

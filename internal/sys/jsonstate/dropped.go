@@ -14,16 +14,51 @@ import (
 // ErrDropped means that a snapshot has a value which the program's type does not keep.
 var ErrDropped = errors.New("the program would lose a stored value")
 
-// checkKept compares the JSON of a snapshot with that of the state which was decoded from it. If that state has grown,
+// probeText marks the values that findLoss has replaced.
+const probeText = "edgeraft-probe"
+
+// findLoss compares the JSON of a snapshot with that of the state which was decoded from it. If that state has grown,
 // a stored zero counts too, because the new field may be the renamed one.
-func checkKept(stored, kept []byte, grown bool) error {
-	if bytes.Equal(stored, kept) {
+func findLoss[State any](text, keptText []byte, grown bool) *fault {
+	if bytes.Equal(text, keptText) {
 		return nil
 	}
-	if f := findDropped(treeOf(stored), treeOf(kept), grown); f != nil {
-		return fmt.Errorf("%w: %w. To change or drop the value, add a version with agent.Versions", ErrDropped, f)
+	kept := treeOf(keptText)
+	f := findDropped(treeOf(text), kept, grown)
+	if f == nil {
+		return nil
 	}
-	return nil
+	// A MarshalJSON may add members that no decoder reads, such as an age. Only those can hold anything without effect.
+	probe, _ := marshal(replaceChanged(treeOf(text), kept, func(any) any { return []any{probeText} }))
+	var state State
+	if unmarshal(probe, &state) != nil {
+		return f
+	}
+	if again, _ := marshal(&state); again == nil || bytes.Contains(again, []byte(probeText)) {
+		return f
+	}
+	return findDropped(replaceChanged(treeOf(text), kept, func(kept any) any { return kept }), kept, grown)
+}
+
+// replaceChanged replaces, in place, each number, string and boolean of stored for which kept has another one.
+func replaceChanged(stored, kept any, replace func(kept any) any) any {
+	switch stored := stored.(type) {
+	case map[string]any:
+		kept, _ := kept.(map[string]any)
+		for name, value := range stored {
+			stored[name] = replaceChanged(value, kept[name], replace)
+		}
+	case []any:
+		kept, _ := kept.([]any)
+		for i := range min(len(stored), len(kept)) {
+			stored[i] = replaceChanged(stored[i], kept[i], replace)
+		}
+	default:
+		if kept != nil && findDropped(stored, kept, false) != nil {
+			return replace(kept)
+		}
+	}
+	return stored
 }
 
 // treeOf takes valid JSON, and keeps the digits of its numbers.

@@ -46,6 +46,8 @@ func TestStoredValueThatTheTypeDropsIsRefused(t *testing.T) {
 		`{"Count":0}`:                                 "",
 		`{"Pairs":[{"M":1}]}`:                         "state.Pairs[0].M has no field",
 		`{"Pairs":[{"N":1,"Double":2}]}`:              "",
+		`{"Pairs":[{"N":1,"Double":7}]}`:              "",
+		`{"Pairs":[{"N":1,"Double":7,"M":1}]}`:        "state.Pairs[0].M has no field",
 		`{"Temp":21}`:                                 "`json:\"Temp\"`",
 		`{"strict":1}`:                                "state.strict has no field",
 		`{"Short":0.1}`:                               "",

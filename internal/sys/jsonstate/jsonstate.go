@@ -101,8 +101,8 @@ func (c *Codec[State]) finish(state *State, data []byte) ([]byte, error) {
 	}
 	restored := new(State)
 	_ = unmarshal(text, restored) // verify has decoded it
-	if again, err := marshal(restored); err == nil && !bytes.Equal(text, again) {
-		if f := findDropped(treeOf(text), treeOf(again), false); f != nil {
+	if again, err := marshal(restored); err == nil {
+		if f := findLoss[State](text, again, false); f != nil {
 			return nil, fmt.Errorf("state%s has other JSON after a restart; give its type JSON methods that write one form of each value", f.path)
 		}
 	}
@@ -161,8 +161,8 @@ func (c *Codec[State]) Decode(data []byte, state *State, mayDrop bool) error {
 	v := reflect.ValueOf(&restored).Elem()
 	first, firstEscaped := bytes.CutPrefix(c.first, []byte(escapedHeader))
 	grown := fillNewFields(v, text, first, firstEscaped)
-	if err := checkKept(text, kept, grown); err != nil {
-		return err
+	if f := findLoss[State](text, kept, grown); f != nil {
+		return fmt.Errorf("%w: %w. To change or drop the value, add a version with agent.Versions", ErrDropped, f)
 	}
 	makeMaps(v, c.maps)
 	c.grown = grown

@@ -116,6 +116,7 @@ func TestStateThatJSONKeepsHasItsBytes(t *testing.T) {
 		"an index that is rebuilt": travel(indexed{items, &items[1]}),
 		"a cycle that is rebuilt":  travel(ring),
 		"parts of one list":        travel([][]inner{items[:1:1], items[1:], items[:0:0]}),
+		"a zero number":            travel([]json.Number{""}),
 		"fractions":                travel([]*big.Rat{new(big.Rat), big.NewRat(1, 3)}),
 		"addresses": travel(struct {
 			IP  net.IP
@@ -443,7 +444,7 @@ func BenchmarkEncode(b *testing.B) {
 	}
 	for name, encode := range map[string]func() ([]byte, error){
 		"marshal":  func() ([]byte, error) { return json.Marshal(values) },
-		"sums":     func() ([]byte, error) { Sums(&values); return nil, nil },
+		"sums":     func() ([]byte, error) { Sums(&values, false); return nil, nil },
 		"values":   func() ([]byte, error) { return New(new(map[int]account)).Encode(&values) },
 		"pointers": func() ([]byte, error) { return New(new(map[int]*account)).Encode(&pointers) },
 	} {

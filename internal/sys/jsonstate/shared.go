@@ -38,5 +38,5 @@ func findShared(regions []region) *region {
 
 func sharedFault() *fault {
 	return faultf("shares its memory with another part of the state, and comes back as a separate copy; "+
-		"store an ID or a copy there, as from slices.Clone or maps.Clone, %s", markCache)
+		"store an ID or a copy there, as from slices.Clone or maps.Clone, end a slice at its length with slices.Clip, %s", markCache)
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"math"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 )
@@ -14,8 +15,11 @@ import (
 //
 // The sums leave out what a snapshot does not keep. They are stored, so they
 // are the same on every machine and in every release. A state with a cycle has none.
-func Sums(state any) map[string]uint64 {
-	s := summer{totals: map[class]*uint64{}}
+//
+// With byFields, a struct whose data is all exported counts by its fields, although it has JSON methods. These may add
+// members that change by themselves, such as an age.
+func Sums(state any, byFields bool) map[string]uint64 {
+	s := summer{totals: map[class]*uint64{}, byFields: byFields}
 	v := reflect.ValueOf(state).Elem()
 	s.value(v, s.total(class{"", "state", formOf(v.Type())}), "state", 0)
 	if s.endless {
@@ -67,11 +71,12 @@ func formOf(t reflect.Type) string {
 
 // summer adds each value to the total of its class, together with a hash of the way to it.
 type summer struct {
-	totals  map[class]*uint64
-	structs map[structPlace][]*uint64 // the totals of each member; nil for one that does not count
-	nesting int
-	endless bool
-	exact   bool // a json.Number does not come back as a float64
+	totals   map[class]*uint64
+	structs  map[structPlace][]*uint64 // the totals of each member; nil for one that does not count
+	nesting  int
+	endless  bool
+	byFields bool
+	exact    bool // a json.Number does not come back as a float64
 }
 
 type structPlace struct {
@@ -106,7 +111,7 @@ func (s *summer) value(v reflect.Value, total *uint64, name string, way uint64) 
 		at := v.Interface().(time.Time)
 		*total += mix(mix(way, uint64(at.Unix())), uint64(at.Nanosecond()))
 	case v.Type().NumMethod() > 0 && v.Kind() == reflect.Interface:
-	case shapeOf(v.Type()).encodesItself && v.CanInterface():
+	case shapeOf(v.Type()).encodesItself && v.CanInterface() && !(s.byFields && showsAllData(v.Type())):
 		text, _ := marshal(copyOf(v).Addr().Interface()) // nil after an error
 		sum, _ := SumOfSnapshot(text)
 		*total += mix(way, sum)
@@ -127,6 +132,12 @@ func (s *summer) value(v reflect.Value, total *uint64, name string, way uint64) 
 	default:
 		*total += mix(way, scalarSum(v))
 	}
+}
+
+// showsAllData reports whether the exported fields of a type are its value.
+func showsAllData(t reflect.Type) bool {
+	s := shapeOf(t)
+	return len(s.members) > 0 && s.equal == nil && !slices.ContainsFunc(s.fields, func(f field) bool { return f.role == hidden })
 }
 
 // entries reuses two variables, which saves most of the time for a large map.

@@ -51,7 +51,7 @@ func TestSumsOutlastASnapshot(t *testing.T) {
 	}
 	restored.Scratch = 1
 	restored.At = restored.At.UTC()
-	if before, after := Sums(state), Sums(&restored); !maps.Equal(before, after) {
+	if before, after := Sums(state, false), Sums(&restored, false); !maps.Equal(before, after) {
 		t.Errorf("before:\n%v\nafter:\n%v", before, after)
 	}
 }
@@ -69,9 +69,9 @@ func TestSumsNameTheFieldThatDiffers(t *testing.T) {
 		"state.On bool":           func(s *summedState) { s.On = true },
 	} {
 		state := someState()
-		before := Sums(state)
+		before := Sums(state, false)
 		change(state)
-		after := Sums(state)
+		after := Sums(state, false)
 		for name := range before {
 			if differs := before[name] != after[name]; differs != (name == want) {
 				t.Errorf("after a change of %s, %s differs: %v", want, name, differs)
@@ -85,7 +85,7 @@ func TestSumsNameTheFieldThatDiffers(t *testing.T) {
 
 // TestSumsAreStored fails if a change would make programs refuse the seals of an earlier release.
 func TestSumsAreStored(t *testing.T) {
-	data, err := json.Marshal(Sums(someState()))
+	data, err := json.Marshal(Sums(someState(), false))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +102,7 @@ func TestCycleHasNoSums(t *testing.T) {
 	loose := map[string]any{}
 	loose["a"] = loose
 	loose["b"] = loose
-	if Sums(&state) != nil || Sums(&loose) != nil {
+	if Sums(&state, false) != nil || Sums(&loose, false) != nil {
 		t.Error("a cycle has sums")
 	}
 }
