@@ -1,7 +1,7 @@
 """Keeps signal handlers out of commands, and the children of commands out of the module.
 
 Python runs a handler anywhere in the main thread, which has a blocking program's calls and all tasks of asyncio. A command would
-take the handler's exception for its own, and half of the command's changes would be stored.
+take the handler's exception for its own, and the program might never see that exception.
 """
 from __future__ import annotations
 
