@@ -109,7 +109,8 @@ func (a *programApp) passOutcome(applied raft.Index) {
 func (a *programApp) takeOutcome() (o outcome, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.last == (entryID{}) || a.expected != nil || a.failed != nil || a.isIncomplete() {
+	isSound := a.expected == nil && a.failed == nil && !a.isIncomplete() // or the stored outcome must stay as evidence
+	if a.last == (entryID{}) || !isSound {
 		return o, false
 	}
 	o = outcome{at: a.last, version: a.inForce(), seal: string(appstate.Fields(a.app).Seal())}
