@@ -1,6 +1,7 @@
 package agent_test
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -24,7 +25,7 @@ func TestEditedApplyDoesNotChangeThePast(t *testing.T) {
 	var beforeCrash []byte
 	p.until("an outcome of the running program", func(api.Status) bool {
 		beforeCrash, _ = os.ReadFile(outcome)
-		return len(beforeCrash) > 0
+		return bytes.Count(beforeCrash, []byte("\n")) == 2
 	})
 	p.propose("5", "10")
 	p.stop()
@@ -39,6 +40,75 @@ func TestEditedApplyDoesNotChangeThePast(t *testing.T) {
 	p.stop()
 	s.check(os.Remove(outcome))
 	s.run(0, bank(1)).propose("5", "16") // each of the four commands pays the fee
+}
+
+// rebuild makes the stored run that of another binary.
+func (s *site) rebuild(file string, text []byte) {
+	s.check(os.WriteFile(file, append([]byte("0badc0de"), text[8:]...), 0o600))
+}
+
+func TestOnlyTheSameBuildReplaysWhatACrashHasLeftUnrecorded(t *testing.T) {
+	s := newSite(t, 1, 1)
+	file := filepath.Join(s.configs[0].Dir, "outcome")
+	read := func() []byte {
+		text, err := os.ReadFile(file)
+		s.check(err)
+		return text
+	}
+	p := s.run(0, bank(0))
+	p.propose("5", "5")
+	p.until("an outcome of the running program", func(api.Status) bool { return bytes.Count(read(), []byte("\n")) == 2 })
+	crashed := read()
+	p.stop()
+
+	s.rebuild(file, crashed) // The crash has come after the outcome.
+	p = s.run(0, bank(0))
+	p.propose("5", "10")
+	p.stop()
+
+	for _, text := range [][]byte{crashed, crashed[:bytes.IndexByte(crashed, '\n')+1]} { // It has come before an outcome.
+		s.rebuild(file, text)
+		for range 2 { // A refused start must leave the evidence.
+			s.run(0, bank(0)).failure("another build", file)
+		}
+	}
+	s.check(os.WriteFile(file, crashed, 0o600))
+	p = s.run(0, bank(0))
+	p.propose("5", "15")
+	p.stop()
+
+	s.rebuild(file, read()) // That run has ended in order.
+	s.run(0, bank(0)).propose("5", "20")
+}
+
+func TestBuildThatPanicsRecordsTheCommandsBefore(t *testing.T) {
+	s := newSite(t, 1, 1)
+	file := filepath.Join(s.configs[0].Dir, "outcome")
+	faulty := func() agent.App {
+		a := &account{}
+		return agent.JSON(a, func(e raft.Entry) []byte {
+			if len(e.Data) == 0 {
+				panic("boom")
+			}
+			return a.withFee(0)(e)
+		})
+	}
+	p := s.run(0, faulty())
+	p.propose("5", "5")
+	_, _ = p.agent.Propose(s.ctx, nil)
+	p.failure("panicked")
+	text, err := os.ReadFile(file)
+	s.check(err)
+	run := text[:bytes.IndexByte(text, '\n')+1] // The panic has come before the first outcome.
+	s.rebuild(file, run)
+	s.run(0, bank(0)).failure("another build")
+
+	s.check(os.WriteFile(file, run, 0o600))
+	s.run(0, faulty()).failure("panicked")
+	text, err = os.ReadFile(file)
+	s.check(err)
+	s.rebuild(file, text)
+	s.run(0, bank(0)).propose("5", "10")
 }
 
 // unsortedSet has its members in another order in each snapshot.

@@ -48,13 +48,16 @@ func NewProgram(cfg config.Config, app App, key string, alone bool, log io.Write
 		cfg: cfg, log: log, app: newProgramApp(app), alone: alone,
 		ended: make(chan struct{}), another: make(chan struct{}), facts: make(chan health.Facts, 1),
 	}
-	p.app.outcomeFile = filepath.Join(cfg.DataDir, outcomeName)
+	p.app.outcomeFile = outcomeFile(filepath.Join(cfg.DataDir, outcomeName))
 	if v := p.app.newest; v < 1 || v > maxVersion {
 		return nil, fmt.Errorf("App.Version is %d; use 1 to %d", v, maxVersion)
 	}
 	var err error
 	if p.app.first, err = appstate.First(app); err != nil {
 		return nil, err
+	}
+	if p.app.replay.hasSums = appstate.Fields(app) != nil; p.app.replay.hasSums {
+		appstate.SumOfBinary() // The loop must not wait for the card to deliver the whole file.
 	}
 	if key == "" {
 		return p, nil

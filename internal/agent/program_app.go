@@ -70,7 +70,8 @@ type programApp struct {
 
 	hasDropped bool // the program lacks a value of an older version; replace and checkReplay set it
 
-	outcomeFile string
+	outcomeFile outcomeFile
+	replay      replay
 	expected    *outcome      // expectOutcome sets it, and passOutcome clears it
 	last        entryID       // of the last change; takeOutcome and replace clear it
 	changed     wakeup.Signal // for storeOutcomes

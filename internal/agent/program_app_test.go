@@ -54,8 +54,8 @@ func TestNoSnapshotStoresAnUncheckedReplay(t *testing.T) {
 		"one beyond the device's log": {outcome{at: entryID{3, 1, 7}, version: 1, seal: "0123"}.encode(), false},
 	} {
 		p := &Program{app: newProgramApp(fixedApp{})}
-		p.app.outcomeFile = filepath.Join(t.TempDir(), outcomeName)
-		if err := os.WriteFile(p.app.outcomeFile, c.file, 0o600); err != nil {
+		p.app.outcomeFile = outcomeFile(filepath.Join(t.TempDir(), outcomeName))
+		if err := os.WriteFile(string(p.app.outcomeFile), append(appRun{}.encode(), c.file...), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		p.app.expectOutcome(log)

@@ -1,28 +1,23 @@
 package agent
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"maps"
-	"os"
 	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/sys/appstate"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
-	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 // Each start replays the commands since the last snapshot, perhaps with edited code. So a run leaves checksums of its
-// fields in a file, and the next run must reach them again. An old outcome is still a true one, so the file needs no flush.
+// fields in a file, and the next run must reach them again. After a crash, the last commands may have no such outcome.
+// Only the binary that has applied them may then replay them.
 
 const (
-	outcomeName     = "outcome"
-	maxOutcomeBytes = 8 << 10
 	// Two outcomes are at least outcomePause apart, and their checksums take one part in outcomeShare of the time.
 	outcomePause = time.Second
 	outcomeShare = 50
@@ -30,43 +25,58 @@ const (
 
 var errUncheckedReplay = errors.New("the replay of the commands is not checked yet")
 
-// entryID tells an entry from one with the same index in another cluster.
-type entryID struct {
-	index raft.Index
-	term  raft.Term
-	time  raft.Time
+// replay is what the App knows about its earlier runs. Only the loop uses it while that runs.
+type replay struct {
+	hasSums  bool       // the App is an agent.JSON; NewProgram sets it
+	last     appRun     // from the file, with an end that the log bounds
+	end      raft.Index // of this run, unless the last one has come further
+	isStored bool       // the file names this run
 }
 
-func idOf(e raft.Entry) entryID { return entryID{e.Index, e.Term, e.Time} }
-
-// outcome is the seal of the state after an entry. It is stored as one line that ends with its own checksum.
-type outcome struct {
-	at      entryID
-	version int // in force
-	seal    string
-}
-
-func (o outcome) encode() []byte {
-	line := fmt.Appendf(nil, "%d %d %d %d %s", o.at.index, o.at.term, o.at.time, o.version, o.seal)
-	return fmt.Appendf(line, " %08x\n", crc32.ChecksumIEEE(line))
-}
-
-// parseOutcome refuses a line that a power cut has torn. The rest of a longer line may follow it.
-func parseOutcome(text []byte) (o outcome, ok bool) {
-	_, err := fmt.Sscan(string(text), &o.at.index, &o.at.term, &o.at.time, &o.version, &o.seal)
-	return o, err == nil && bytes.HasPrefix(text, o.encode())
-}
-
-// expectOutcome prepares the check of the replay, if the log has the entry of the stored outcome.
+// expectOutcome prepares the checks of the replay. The stored outcome counts if the log has its entry.
 func (a *programApp) expectOutcome(log []raft.Entry) {
-	text, _ := smallfile.Read(a.outcomeFile, maxOutcomeBytes) // without the file, nothing is known
-	o, ok := parseOutcome(text)
+	last, o := a.outcomeFile.read()
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if len(log) == 0 || last == (appRun{}) {
+		last.end = 0
+	} else if end := log[len(log)-1].Index + 1; last.end == 0 || last.end > end {
+		last.end = end
+	}
+	a.replay = replay{hasSums: a.replay.hasSums, last: last, end: last.end}
 	a.expected = nil
-	if ok && slices.ContainsFunc(log, func(e raft.Entry) bool { return idOf(e) == o.at }) {
+	if slices.ContainsFunc(log, func(e raft.Entry) bool { return idOf(e) == o.at }) {
 		a.expected = &o
 	}
+}
+
+// admit is called before each change of the state, and refuses one that another binary has made without an outcome.
+func (a *programApp) admit(index raft.Index) error {
+	r := &a.replay
+	if !r.hasSums || a.expected != nil {
+		return nil
+	}
+	// A program with versions keeps the code of each.
+	if index < r.last.end && r.last.binary != appstate.SumOfBinary() && a.inForce() == a.newest {
+		return fmt.Errorf("another build of this program has applied the last commands, and has ended before it recorded their outcome. Nothing is "+
+			"lost: start that build once, and then this one. Or, if Apply still does the same with those commands, delete %s", a.outcomeFile)
+	}
+	if index == r.last.end { // If Apply panics here again, a corrected build needs the outcome of the commands before.
+		_ = a.storeOutcome()
+	}
+	if !r.isStored {
+		r.isStored = a.outcomeFile.writeRun(appRun{binary: appstate.SumOfBinary()}) == nil
+	}
+	r.end = max(r.end, index+1)
+	return nil
+}
+
+// endRun records how far this run has come. The loop has ended.
+func (a *programApp) endRun() error {
+	if err := a.storeOutcome(); err != nil || !a.replay.isStored {
+		return err
+	}
+	return a.outcomeFile.writeRun(appRun{appstate.SumOfBinary(), a.replay.end})
 }
 
 // checkReplay is called after each change of the state. The caller holds mu.
@@ -118,21 +128,14 @@ func (a *programApp) takeOutcome() (o outcome, ok bool) {
 	return o, o.seal != ""
 }
 
-// storeOutcome overwrites the file in place, because ext4 would flush a file that replaces another one.
 func (a *programApp) storeOutcome() error {
-	o, ok := a.takeOutcome()
-	if !ok {
-		return nil
+	if o, ok := a.takeOutcome(); ok {
+		return a.outcomeFile.writeOutcome(o)
 	}
-	f, err := os.OpenFile(a.outcomeFile, os.O_WRONLY|os.O_CREATE, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(o.encode())
-	return errors.Join(err, f.Close())
+	return nil
 }
 
-// storeOutcomes runs until ctx ends. After a failure, as on a full card, the next start checks less.
+// storeOutcomes runs until ctx ends. After a failure, as on a full card, the next start needs the same binary.
 func (a *agent) storeOutcomes(ctx context.Context) error {
 	for a.program != nil && ctx.Err() == nil {
 		select {

@@ -14,6 +14,7 @@ import (
 
 // change runs f under mu. After an error or a panic of f, the state is unusable and the device stops.
 func (a *programApp) change(e raft.Entry, f func() error) {
+	err := a.admit(e.Index)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	defer func() {
@@ -21,11 +22,14 @@ func (a *programApp) change(e raft.Entry, f func() error) {
 			a.failed = fmt.Errorf("the App panicked at index %d: %.200s; change the program so that it handles this command, and start it on all devices",
 				e.Index, fmt.Sprint(r))
 			a.stack = debug.Stack()
+			a.replay.end = e.Index // Nobody has seen a result of this command.
 		}
 	}()
 	a.checks.changed(e.Index)
 	a.last = idOf(e)
-	err := f()
+	if err == nil {
+		err = f()
+	}
 	if err == nil {
 		err = a.checkReplay()
 	}
@@ -48,8 +52,8 @@ func (p *Program) runAndExplain(run func() error) error {
 	file := filepath.Join(p.cfg.DataDir, config.StoppedName)
 	_ = os.Remove(file) // it seldom exists
 	err := run()
-	if err := p.app.storeOutcome(); err != nil {
-		fmt.Fprintf(p.log, "the next start cannot check all of its replay: %v\n", err)
+	if err := p.app.endRun(); err != nil {
+		fmt.Fprintf(p.log, "the next start may need the same build: %v\n", err)
 	}
 	if err == nil || p.app.failed == nil {
 		return err

@@ -3,12 +3,12 @@ package replicated
 import (
 	"fmt"
 	"hash/crc32"
-	"io"
-	"os"
 	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync"
+
+	"github.com/edgeraft/edgeraft/internal/sys/appstate"
 )
 
 // build tells programs apart. Each part is a checksum, and 0 if it is unknown.
@@ -71,7 +71,7 @@ func sumOf(text string) uint32 { return crc32.ChecksumIEEE([]byte(text)) }
 
 // runningBuild describes this process, without the code.
 var runningBuild = sync.OnceValue(func() (b build) {
-	b.binary = sumOfBinary()
+	b.binary = appstate.SumOfBinary()
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return b
@@ -93,17 +93,3 @@ var runningBuild = sync.OnceValue(func() (b build) {
 	}
 	return b
 })
-
-// sumOfBinary reads the file that runs, also if a new one has replaced it.
-func sumOfBinary() uint32 {
-	file, err := os.Open("/proc/self/exe")
-	if err != nil {
-		return 0
-	}
-	defer file.Close()
-	sum := crc32.NewIEEE()
-	if _, err := io.Copy(sum, file); err != nil {
-		return 0
-	}
-	return sum.Sum32()
-}
