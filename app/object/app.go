@@ -155,6 +155,7 @@ func (a *App) append(o *Object, r record, now raft.Time) Result {
 	switch {
 	case r.version != 0 && r.version != o.Version:
 		return Result{Outcome: WrongVersion}
+	case a.needsNoRoom(o, c):
 	case o.Backlog+c.cost() > o.BacklogLimit():
 		return Result{Outcome: BacklogFull}
 	case c.cost() > a.room():

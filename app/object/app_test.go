@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -141,6 +142,32 @@ func TestFullBacklogRefusesUntilACheckpoint(t *testing.T) {
 	b.wantSent(Done, b.upload("bank", deviceA, []byte("state")))
 	if r := b.want(Done, Append("bank", 2, nil)); r.Number != 4 {
 		t.Errorf("the next command has the number %d, want 4", r.Number)
+	}
+}
+
+type atLevel struct {
+	kv.Locks
+	level int
+}
+
+func (l atLevel) Level() int { return l.level }
+
+func TestOneCutoffAfterEachCheckpointNeedsNoRoom(t *testing.T) {
+	cutoff := Append("bank", 0, []byte(Cutoff))
+	for refusal, fill := range map[Outcome]func(*bench){
+		BacklogFull: func(b *bench) { b.want(Done, Append("bank", 1, make([]byte, MaxBacklogBytes-2*commandOverhead))) },
+		StateFull:   func(b *bench) { b.fillWithKeys() },
+	} {
+		b := newBench(t, "bank")
+		fill(b)
+		b.app.keys.UseLocks(atLevel{level: lock.LevelBatches})
+		b.want(refusal, cutoff)
+		b.app.keys.UseLocks(atLevel{level: lock.LevelSubscriptions})
+		b.want(refusal, Append("bank", 0, make([]byte, len(Cutoff))))
+		b.want(Done, cutoff)
+		b.want(refusal, cutoff)
+		b.wantSent(Done, b.upload("bank", deviceA, make([]byte, 1000)))
+		b.want(Done, cutoff)
 	}
 }
 

@@ -85,7 +85,7 @@
 // may fall due. A checkpoint falls due when the commands after the last one have reached both its size and
 // 16 KiB, with 64 extra bytes for each command. It also falls due at each version line, and earlier if less than
 // 2 MiB of the shared state are free. Once the commands would exceed the checkpoint's size by 4 MiB, /append
-// gets checkpoint_needed.
+// gets checkpoint_needed. Only the first [Cutoff] after a checkpoint is taken without room.
 //
 // # Checking a replay
 //

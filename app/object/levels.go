@@ -1,6 +1,8 @@
 package object
 
 import (
+	"slices"
+
 	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/app/lock"
 )
@@ -15,4 +17,13 @@ func limitAt(level int) int {
 		return MaxObjects
 	}
 	return MaxObjects + fair.Objects.Reserve
+}
+
+// Cutoff is the command by which a client announces that a checkpoint takes the place of commands that have no room.
+// All programs must learn that at the same number, so one Cutoff after each checkpoint needs no room.
+const Cutoff = `{"edgeraft":"outcome","cutoff":true}`
+
+func (a *App) needsNoRoom(o *Object, c Command) bool {
+	isCutoff := func(c Command) bool { return string(c.Data) == Cutoff }
+	return isCutoff(c) && a.keys.LockLevel() >= lock.LevelSubscriptions && !slices.ContainsFunc(o.Commands, isCutoff)
 }

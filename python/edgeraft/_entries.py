@@ -4,7 +4,8 @@ Every program must read an entry alike, or the ledgers would differ. So the firs
 depends on the program's classes or on the limits of its interpreter.
 
 - REQUEST asks the running programs to store a checkpoint. Modules up to release 0.7 append it.
-- An entry that begins with OUTCOMES lists outcomes. Malformed outcomes are skipped.
+- CUTOFF leaves the open steps to a checkpoint; see `_ledger`. The agent takes it even if it has no room.
+- Any other entry that begins with OUTCOMES lists outcomes. Malformed outcomes are skipped.
 - An entry that begins with PART is a piece of a long list of outcomes, after compression with zlib. Its head is `edgeraft-part
   LAST NAME PLACE/TOTAL` and a space.
 - An entry that begins with SEAL has a state checksum, and changes nothing. Modules up to release 0.7 append it; see `_seals`.
@@ -34,6 +35,7 @@ REQUEST = b'{"edgeraft":"checkpoint"}'
 SEAL = b'{"edgeraft":"seal",'
 LOAD = b'{"edgeraft":"load"}'  # The outcome of this step stores what the sender's code adds to a state that it loads.
 OUTCOMES = b'{"edgeraft":"outcome",'
+CUTOFF = OUTCOMES + b'"cutoff":true}'  # The agent has the same text, in object.Cutoff.
 PART = b"edgeraft-part "
 PART_HEAD = re.compile(rb"edgeraft-part ([0-9]{1,20}) ([0-9a-f]{16}) ([0-9]{1,9})/([0-9]{1,9}) ")
 PART_HEAD_BYTES = 72  # This is the length of the longest head that PART_HEAD matches.
@@ -90,6 +92,7 @@ class Step:
         # The ledger keeps here the outcomes that begin with this step and are not judged yet, in the order of the log.
         self.outcomes: list[Outcome] = []
         self.parts: dict[bytes, dict[int, bytes]] = {}  # The ledger collects here the pieces of outcomes that end with this step.
+        self.cutoff = 0  # The ledger sets this to the number of the first cutoff after this step.
         self.is_offered = False  # The ledger sets this flag when a later entry has an outcome that includes this step.
         self.is_replay = False  # The view sets this flag if the step was committed before this program had caught up.
         self.is_accepted = False  # The view sets this flag if a person accepts whatever this program makes of the step.

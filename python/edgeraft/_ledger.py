@@ -1,19 +1,24 @@
-"""The rule of a replicated object: its state is a byte string, and only an outcome in the log changes it.
+"""The rule of a replicated object: its state is a byte string, and only the log decides how it changes.
 
 A step is a log entry that may change the state. A step is open until an outcome settles it. An outcome counts if:
 
 - it begins with the oldest open step;
 - its checksums of the steps, of the state before them and of the state after them are right;
+- no cutoff lies between that step and the outcome;
 - no earlier outcome in the log meets these conditions.
 
-So every program that reads the log reaches the same bytes, whatever its code is. A checkpoint is a copy of the state at a number
-before the oldest open step, and the state before the first step is empty. No I/O happens here, and no method of the program runs.
+A program whose outcome has no room appends a cutoff. The steps that no earlier outcome settles are then settled together, by the
+checkpoint at the number of the cutoff. The agent keeps the first checkpoint that it gets for a number, so only one counts.
+
+So every program that reads the log reaches the same bytes, whatever its code is. Any other checkpoint is a copy of the state at a
+number before the oldest open step. The state before the first step is empty. No I/O happens here, and no method of the program runs.
 """
 from __future__ import annotations
 
 from typing import NamedTuple
 
 from ._entries import (
+    CUTOFF,
     OUTCOMES,
     Outcome,
     Part,
@@ -48,8 +53,8 @@ class Settlement(NamedTuple):
 class Ledger:
     """The settled state and the open steps that follow from a checkpoint and the lines after it.
 
-    `checkpoint <= settled <= number` always holds. The ledger remembers every step after `checkpoint`. That needs no limit here,
-    because the agent refuses commands when too many follow a checkpoint.
+    `checkpoint <= settled <= number` always holds. The ledger remembers every settlement after `checkpoint`. That needs no limit
+    here, because the agent refuses commands when too many follow a checkpoint.
     """
 
     def __init__(self, number: int, state: State) -> None:
@@ -60,8 +65,8 @@ class Ledger:
         self.last_step = number  # This is the number of the newest settled step, or else of the first checkpoint.
         self.checkpoint = number  # This is the number of the newest checkpoint that is known to agree with the ledger.
         self._first_sum = self.state.text.sum  # This is the checksum of the state at `checkpoint`.
-        # Each item has the steps of a settlement after `checkpoint`, and the checksum of the state after them.
-        self._settlements: list[tuple[list[Step], str]] = []
+        # Each item has the first and last number of a settlement after `checkpoint`, and the checksum of the state after it.
+        self._settlements: list[tuple[int, int, str]] = []
 
     @property
     def settled(self) -> int:
@@ -79,7 +84,10 @@ class Ledger:
         if not version and is_step(data):
             self.open.append(Step(number, time_ms, self.version, data))
             return self.open[-1]
-        if data.startswith(OUTCOMES):
+        if data == CUTOFF:
+            for step in self.open:
+                step.cutoff = step.cutoff or number
+        elif data.startswith(OUTCOMES):
             self._offer(parse_outcomes(data), number)
         elif part := parse_part(data):
             self._collect(part)
@@ -99,6 +107,10 @@ class Ledger:
         """Returns whether `settle` has judged all outcomes that begin with the oldest open step."""
         return not (self.open and self.open[0].outcomes)
 
+    def is_cut_off(self) -> bool:
+        """Returns whether no further outcome can settle the oldest open step."""
+        return bool(self.open and self.open[0].cutoff)
+
     def cover(self, number: int, text: Text) -> Settlement:
         """Settles the open steps up to a number with the state of a checkpoint. Their results are not recorded."""
         return self._advance(text, ["" for step in self.open if step.number <= number])
@@ -107,22 +119,17 @@ class Ledger:
         """Returns the checksum of the state after a number, or None if the ledger has had no state there."""
         if not self.checkpoint <= number <= self.settled:
             return None
-        for steps, checksum in reversed(self._settlements):
-            if steps[0].number <= number:
+        for first, last, checksum in reversed(self._settlements):
+            if first <= number:
                 # Several steps that share an outcome have no known state between them.
-                return checksum if steps[-1].number <= number else None
+                return checksum if last <= number else None
         return self._first_sum
 
-    def steps(self, after: int, up_to: int) -> list[Step]:
-        """Returns the settled and open steps in a range of numbers. The steps up to `checkpoint` are forgotten."""
-        known = [*(step for steps, _ in self._settlements for step in steps), *self.open]
-        return [step for step in known if after < step.number <= up_to]
-
     def note_checkpoint(self, number: int) -> None:
-        """Forgets the steps that a stored checkpoint covers. The caller has compared the checkpoint with `sum_at`."""
+        """Forgets the settlements that a stored checkpoint covers. The caller has compared the checkpoint with `sum_at`."""
         checksum = self.sum_at(number)
         assert checksum
-        self._settlements = [settlement for settlement in self._settlements if settlement[0][0].number > number]
+        self._settlements = [settlement for settlement in self._settlements if settlement[0] > number]
         self._first_sum = checksum
         self.checkpoint = number
 
@@ -136,7 +143,7 @@ class Ledger:
             place = places.get(outcome.first, len(places))
             end = place + len(outcome.results)
             steps = self.open[place:end]
-            if end <= len(places) and steps_sum(steps) == outcome.steps:
+            if end <= len(places) and not steps[0].cutoff and steps_sum(steps) == outcome.steps:
                 steps[0].outcomes.append(outcome)
                 for step in steps:
                     step.is_offered = True
@@ -159,7 +166,7 @@ class Ledger:
         before = self.state
         self.state = State(text, steps[-1].switches_to or steps[-1].version)
         self.last_step = steps[-1].number
-        self._settlements.append((steps, text.sum))
+        self._settlements.append((steps[0].number, self.last_step, text.sum))
         return Settlement(steps, before, self.state, results)
 
 

@@ -8,6 +8,7 @@ after its caller may have seen a result becomes the finding object_unsure. No I/
 """
 from __future__ import annotations
 
+from collections.abc import Iterator
 from itertools import groupby
 from typing import NamedTuple
 
@@ -31,11 +32,8 @@ class Proposal(NamedTuple):
     """The outcomes that a program appends together."""
 
     outcomes: list[Outcome]
-    ends: list[tuple[int, Text]]  # Each outcome has an item here, with the number of its last step and the state after it.
-
-    @property
-    def last(self) -> int:
-        return self.ends[-1][0]
+    last: int  # This is the number of the last step, and `after` is the state after it.
+    after: Text
 
 
 class Obstacle(Error):
@@ -64,17 +62,19 @@ class Proposer:
         groups = self._groups(chosen)
         self._runner.baseline.undo_stray_change()  # A change by other code would otherwise be stored as a part of the outcome.
         self._runner.align(self._ledger.state)
-        proposal = Proposal([], [])
+        outcomes: list[Outcome] = []
+        proposal = None
         try:
-            self._run_groups(groups, proposal)
+            for outcome, last, after in self._run_groups(groups):
+                outcomes.append(outcome)
+                proposal = Proposal(outcomes, last, after)
         except Obstacle:
-            # The outcomes before a failure are still offered. A failed guess is no problem, because its steps are up to other
-            # programs.
-            if not proposal.outcomes and not groups[0].is_guess:
+            # The outcomes before a failure are still offered, unless a checkpoint must cover all steps. A failed guess is no
+            # problem, because its steps are up to other programs.
+            if self._ledger.is_cut_off() or not (proposal or groups[0].is_guess):
                 raise
-        if not proposal.outcomes:
-            return None
-        self._report_reruns([step for step in chosen if step.number <= proposal.last])
+        if proposal:
+            self._report_reruns([step for step in chosen if step.number <= proposal.last])
         return proposal
 
     def _groups(self, chosen: list[Step]) -> list[Group]:
@@ -87,6 +87,8 @@ class Proposer:
                 return "guess"
             if self.claims.covers(step) and step.program != self._program:
                 return "sealed"  # None of these steps may count before the claim is checked.
+            if step.cutoff:
+                return "cut off"  # The program's own results count only if its run is the whole settlement.
             if not step.can_be_undone:
                 return "lasting"  # One of these steps may repair a state that an earlier one has made unstorable.
             return step.number if is_cheap else step.program == self._program
@@ -94,7 +96,8 @@ class Proposer:
         steps = [step for step in self._ledger.open if step.number <= chosen[-1].number]
         return [Group(list(group), name == "guess") for name, group in groupby(steps, kind)]
 
-    def _run_groups(self, groups: list[Group], proposal: Proposal) -> None:
+    def _run_groups(self, groups: list[Group]) -> Iterator[tuple[Outcome, int, Text]]:
+        """Yields each outcome with the number of its last step and the state after it."""
         settled = self._ledger.state.text
         before: Text | None = settled
         for steps, is_guess in groups:
@@ -107,8 +110,7 @@ class Proposer:
             if self.claims.contradicts(steps, before.data):
                 raise Obstacle("state_differs", f"after command {steps[-1].number}, {steps[-1].name}, a program with an earlier module had another state "
                                "than this one: a command has been edited, depends on something outside of the state, or does not do the same each time")
-            proposal.outcomes.append(outcome)
-            proposal.ends.append((steps[-1].number, before))
+            yield outcome, steps[-1].number, before
 
     def _run(self, steps: list[Step]) -> list[Result]:
         """Runs steps, and returns their results. Raises Obstacle if this program's code does not fit a step."""

@@ -9,9 +9,8 @@ from __future__ import annotations
 import contextlib
 from functools import cached_property
 
-from ._entries import Step
 from ._item import Error
-from ._ledger import Settlement, State
+from ._ledger import Settlement
 from ._machine import Lacking, Machine
 from ._meaning import differing
 from ._results import Result, recall, record
@@ -43,18 +42,16 @@ class SettledResults:
 
     @cached_property
     def _confirmed(self) -> list[Result] | None:
-        return self._own or rerun(self._machine, self._settlement.before, self.steps, self._settlement.after)
-
-
-def rerun(machine: Machine, before: State, steps: list[Step], after: State) -> list[Result] | None:
-    """Runs steps on a copy. Returns their results if they lead to the state `after`, apart from caches."""
-    twin = machine.twin()
-    runner = Runner(twin)
-    with contextlib.suppress(Error, Lacking):
-        runner.align(before)
-        results = runner.run(steps)
-        mine = twin.decode(runner.baseline.renew())
-        runner.align(after)
-        if not differing(twin.codec, mine, twin.state()):
-            return results
-    return None
+        """The results of the own run, or else of a run on a copy that leads to the settled state, apart from caches."""
+        if self._own:
+            return self._own
+        twin = self._machine.twin()
+        runner = Runner(twin)
+        with contextlib.suppress(Error, Lacking):
+            runner.align(self._settlement.before)
+            results = runner.run(self.steps)
+            mine = twin.decode(runner.baseline.renew())
+            runner.align(self._settlement.after)
+            if not differing(twin.codec, mine, twin.state()):
+                return results
+        return None

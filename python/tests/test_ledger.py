@@ -129,7 +129,9 @@ def fault_in(seed):
     if any(not after.startswith(before) for before, after in zip(states, states[1:])):
         return "a settled state has changed"
     settled = [int(part.split()[0]) for part in whole.state.text.data.split(b"<")[1:]]
-    if len(settled) != len(whole.steps(0, whole.settled)):
+    unsettled = empty()
+    steps = [unsettled.take(number, 0, *line) for number, line in enumerate(lines[:whole.settled], 1)]
+    if len(settled) != len(list(filter(None, steps))):
         return "a step has not taken effect once"
     for taken, (number, data, version) in seen.items():
         later = feed(Ledger(number, State(Text.of(data), version)), lines)
@@ -183,6 +185,11 @@ class TestFormat(unittest.TestCase):
         self.assertEqual(self.state_after(FIRST, CALL, CURL, PARTS[1]), b'{"n":5}')
         self.assertEqual(self.state_after(FIRST, CALL, CURL, PARTS[1], PARTS[0]), b'{"n":7}')
         self.assertEqual(encode_outcomes(_entries.parse_outcomes(FIRST), 1, "", 1000), [FIRST])
+
+    def test_a_cutoff_voids_only_later_outcomes_of_earlier_steps(self):
+        cutoff = b'{"edgeraft":"outcome","cutoff":true}'
+        self.assertEqual([self.state_after(cutoff, FIRST), self.state_after(FIRST, cutoff, CALL)], [b"", b'{"n":5}'])
+        self.assertEqual(self.state_after(FIRST, CALL, CURL, PARTS[0], cutoff, PARTS[1]), b'{"n":5}')
 
     def test_an_outcome_for_another_step_with_that_number_does_not_count(self):
         self.assertEqual(self.state_after(FIRST, CALL, CURL.replace(b"2", b"3"), *PARTS), b'{"n":5}')

@@ -16,6 +16,7 @@ import edgeraft
 from edgeraft import _interrupts
 from edgeraft._agent import Agent
 from edgeraft._checkpoints import store
+from edgeraft._entries import CUTOFF
 from edgeraft._http import run
 from edgeraft._remote import Remote
 from own_agent import PATIENCE, aside
@@ -247,14 +248,18 @@ class TestOutcomes(OutcomeTest):
         self.assertEqual((len(drawn), self.replicate(Notes()).notes, self.unsure()), (calls + 1, drawn, ""))
         self.assertEqual([command.result for command in heard[:calls]], drawn[:calls])
 
-    def test_an_outcome_does_not_follow_the_checkpoint_that_has_taken_its_place(self):
+    def test_an_outcome_that_finds_room_after_a_cutoff_does_not_count(self):
         self.replicate(Notes()).__exit__()
         self.by_curl("draw", 4)
-        offers = []
+        append = Remote.append_note
+        refused = []
         stores = []
 
         async def full(remote, entry):
-            offers.append(entry)
+            if entry == CUTOFF:
+                await append(remote, entry)
+                return await append(remote, refused[0])
+            refused.append(entry)
             raise edgeraft.Error("checkpoint_needed", "the log is full")
 
         async def contested(remote, checkpoint):
@@ -262,7 +267,8 @@ class TestOutcomes(OutcomeTest):
             return await store(remote, checkpoint) if len(stores) > 1 else "state_differs"
 
         with mock.patch.object(Remote, "append_note", full), mock.patch.multiple("edgeraft._settler", store=contested, LAST_PAUSE=0.01):
-            self.assertEqual((self.replicate(Notes()).count(), len(offers)), (1, 1))
+            [drawn] = self.replicate(Notes()).notes
+        self.assertEqual((self.replicate(Notes()).notes, drawn.encode() in refused[0], self.unsure()), ([drawn], False, ""))
 
     def test_bytes_that_no_program_reads_change_nothing(self):
         notes = self.replicate(Notes())
@@ -369,37 +375,21 @@ asyncio.run(main())""")
 
 
 class TestForeignCheckpoints(OutcomeTest):
-    """The tests store checkpoints as a program does whose outcome has no room."""
+    """The tests store checkpoints as the module of release 0.7 does when its outcome has no room."""
 
     def store(self, number, *notes):
         query = {"lineage": self.ask("GET")["lineage"], "number": number}
-        run(self.er._agent.call("PUT", f"/v1/objects/{self.name}/checkpoint", query, json.dumps({"padding": "", "notes": notes}).encode()))
+        run(self.er._agent.call("PUT", f"/v1/objects/{self.name}/checkpoint", query, json.dumps({"notes": notes, "padding": ""}).encode()))
 
-    def test_a_returned_result_stands_and_the_dispute_is_a_finding(self):
-        for later_calls in 0, 2:
-            with self.subTest(later_calls=later_calls):
-                with self.killed(), self.replicate(Notes()) as notes:
-                    drawn = [notes.draw(4)]
-                    number = self.number()
-                    drawn += [notes.draw(4) for _ in range(later_calls)]
-                    self.store(number, "other")
-                    self.assertEqual(notes.notes, drawn)
-                    self.await_that(notes, lambda view, number=number: view.compared > number)
-                with self.replicate(Notes()) as notes:
-                    self.assertEqual(notes.notes, drawn)
-                self.assertIn("different outcomes", self.unsure())
+    def test_all_programs_take_the_checkpoint_and_report_it(self):
+        for is_open in False, True:
+            with self.subTest(is_open=is_open):
+                with mock.patch("edgeraft._turns.DEAD_SECONDS", PATIENCE), self.replicate(Notes()) as notes:
+                    notes.add("a")
+                    self.store(self.by_curl("add", "b", id="old.1", settles=1) if is_open else self.number(), "other")
+                    self.assertEqual((notes.add("c") and notes.notes, self.replicate(Notes()).notes), (["other", "c"], ["other", "c"]))
+                self.assertIn("does not follow from the log", self.unsure())
                 self.delete()
-
-    def test_other_bytes_for_the_same_state_are_no_dispute(self):
-        heard = queue.Queue()
-        with mock.patch("edgeraft._turns._leading", lambda steps, turn: [step for step in steps[:1] if not step.name]):
-            notes = self.replicate(Notes(), on_command=heard.put)
-            notes.add("a")
-            self.store(self.by_curl("add", "b"), "a", "b")
-            self.assertEqual([heard.get(timeout=120).result for _ in "ab"], [1, 2])
-        checkpoints = notes._edgeraft.replica._follower.checkpoints
-        self.await_that(notes, lambda view: checkpoints.are_sent())  # The next program must find the record of the comparison.
-        self.assertEqual((notes.add("c"), self.replicate(Notes()).notes, self.unsure()), (3, ["a", "b", "c"], ""))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Seeded programs on one object, without I/O: they call at once, lag, die, draw random numbers, and fail halfway.
+"""Seeded programs on one object, without I/O: they call at once, lag, die, draw random numbers, fail halfway, and lack room.
 
 The judge: whatever a caller, a hook or a read has seen is in the final state, each call gets its answer, and a call has taken
 effect once if it has not failed, and otherwise not at all.
@@ -14,14 +14,12 @@ import common  # noqa: F401 - the import silences the log
 import edgeraft
 from edgeraft import _ledger_view, _turns
 from edgeraft._checkpoints import Checkpoint, Checkpoints, store
-from edgeraft._disputes import Verdict
-from edgeraft._entries import Step, encode_outcomes
+from edgeraft._entries import CUTOFF, Step, encode_outcomes
 from edgeraft._http import run
 from edgeraft._ledger import State
 from edgeraft._ledger_view import LedgerView
 from edgeraft._machine import Machine
 from edgeraft._remote import Remote
-from edgeraft._runner import Runner
 from edgeraft._text import Text
 
 SEEDS = int(os.environ.get("EDGERAFT_TEST_SEEDS", "25"))
@@ -67,6 +65,7 @@ class Program:
         self.calls = {}  # Each sender has its entry here, and None after the commit.
         self.entries = []  # These entries of a proposal are still to be sent.
         self.sent = 0
+        self.stand_in = None  # This checkpoint is on its way, in place of an outcome.
         self.remote = Remote(world, "journal", 1)
         self.checkpoints = Checkpoints(self.remote, None)
         self.take_checkpoint()
@@ -79,14 +78,8 @@ class Program:
         number, data = self.world.checkpoint
         text = Text.of(data)
         self.remote.loads += self.view.is_beyond("lineage", number)
-        verdict, settled_results = self.view.take_checkpoint("lineage", number, State(text, int(number > 0)), self.world.now)
-        if verdict is Verdict.RELOAD:
-            self.entries = []
-            self.sent = 0
-        if verdict is Verdict.REPLACE:
-            self.world.append(encode_outcomes([], 0, "", 100)[0])
-        else:
-            self.checkpoints.note(Checkpoint("lineage", number, text, is_stored=True))
+        _, settled_results = self.view.take_checkpoint("lineage", number, State(text, int(number > 0)), self.world.now)
+        self.checkpoints.note(Checkpoint("lineage", number, text, is_stored=True))
         self.settle(settled_results)
 
     def receive(self):
@@ -129,16 +122,16 @@ class Program:
         for sender in list(self.calls):
             if answer := self.view.answer(sender):
                 self.world.see(answer)
-            if answer or (self.world.has_strangers and self.is_covered(sender)):
                 self.view.stop_waiting(sender)
                 del self.calls[sender]
 
-    def is_covered(self, sender):
-        return self.calls[sender] is None and any(sender.encode() + b'"' in data for _, data in self.world.log[:self.view.ledger.settled])
-
     def propose(self):
         view = self.view
-        if self.entries:
+        if self.stand_in:
+            self.store_stand_in()
+        elif self.entries:
+            if self.world.rng.random() < self.world.crowding:
+                self.entries = [CUTOFF]
             self.sent = self.world.append(self.entries.pop(0))
         elif view.ledger.number >= self.sent and (chosen := view.to_settle(self.world.now)):
             self.offer(chosen)
@@ -146,7 +139,15 @@ class Program:
     def offer(self, chosen):
         proposal = self.view.propose(chosen, self.world.now)
         self.world.findings += filter(None, [self.view.notices.take_finding()])
-        self.entries += encode_outcomes(proposal.outcomes, proposal.last, os.urandom(8).hex(), self.world.rng.choice([300, 60_000]))
+        if chosen[0].cutoff:
+            self.stand_in = Checkpoint("lineage", chosen[0].cutoff, proposal.after)
+        else:
+            self.entries += encode_outcomes(proposal.outcomes, proposal.last, os.urandom(8).hex(), self.world.rng.choice([300, 60_000]))
+
+    def store_stand_in(self):
+        if self.stand_in and self.world.rng.random() < 0.2:  # An upload takes long.
+            run(store(self.remote, self.stand_in))
+            self.stand_in = None
 
     def read(self):
         self.world.seen += self.look(slice(None))
@@ -169,10 +170,10 @@ class Program:
 
 
 class World:
-    def __init__(self, seed, *, has_strangers=False, has_strays=False):
+    def __init__(self, seed, *, has_strays=False, crowding=0):
         self.rng = rng = random.Random(seed)
         self.has_strays = has_strays
-        self.has_strangers = has_strangers  # Strangers store what their own runs have made, whatever the outcomes say.
+        self.crowding = crowding  # This share of the entries with outcomes finds no room.
         self.is_random = rng.random() < 0.6
         self.padding = PADDINGS[seed % len(PADDINGS)]
         Journal.draw = lambda: rng.randrange(1000) if self.is_random else 0
@@ -219,15 +220,6 @@ class World:
         else:
             assert isinstance(result.error, (ValueError, edgeraft.StateError)), result.error
 
-    def store_as_stranger(self):
-        program = Program(self)
-        ledger = program.view.ledger
-        number = self.rng.randint(self.checkpoint[0], ledger.number)
-        runner = Runner(program.machine.twin())
-        runner.align(State(Text.of(self.checkpoint[1]), int(self.checkpoint[0] > 0)))
-        runner.run(ledger.steps(self.checkpoint[0], number))
-        self.store(number, runner.baseline.data)
-
     def step(self, pace):
         rng = self.rng
         self.now += rng.expovariate(1 / pace)
@@ -248,8 +240,6 @@ class World:
                 self.programs.append(Program(self))
             if rng.random() < 0.01:
                 self.append(self.entry(self.programs[0].machine))
-            if self.has_strangers and rng.random() < 0.005:
-                self.store_as_stranger()
         self.is_calm = True
         for _ in range(20_000):
             self.step(0.02)
@@ -263,7 +253,6 @@ class World:
         return is_current and not program.calls and program.checkpoints.are_sent()
 
     def judge(self):
-        """Returns whether a result has changed."""
         fresh = Program(self)
         states = {hashlib.sha256(program.view.ledger.state.text.data).digest() for program in [*self.programs, fresh]}
         assert len(states) == 1 and not fresh.view.ledger.open, "the programs differ"
@@ -271,10 +260,9 @@ class World:
         calls = [json.loads(data)["args"] for _, data in self.log if data.startswith(b'{"call"')]
         assert [line[:2] for line in lines] == [[name, at] for at, name in enumerate(name for name, size in calls if size >= 0)], "the calls do not explain the state"
         changed = [line for line in self.seen if line not in lines]
-        assert not changed or (self.has_strangers and self.is_random and self.findings), f"{changed[0]} was seen"
-        assert self.has_strangers or not self.findings, "there is a finding"
+        assert not changed, f"{changed[0]} was seen"
+        assert not self.findings, "there is a finding"
         assert self.is_random or not self.lost, "a result is lost"
-        return bool(changed)
 
 
 class TestTurns(unittest.TestCase):
@@ -290,23 +278,21 @@ class TestTurns(unittest.TestCase):
 
 @mock.patch.object(_turns, "DEAD_SECONDS", 2)  # A short run then often takes a program for dead.
 class TestSimulation(unittest.TestCase):
-    def changes(self, **troubles):
-        changes = 0
+    def simulate(self, **troubles):
         for seed in range(SEEDS):
             with self.subTest(seed=seed), mock.patch.object(_ledger_view, "random", random.Random(seed)):
                 world = World(seed, **troubles)
                 world.run()
-                changes += world.judge()
-        return changes
+                world.judge()
 
     def test_no_result_changes(self):
-        self.assertEqual(self.changes(), 0)
+        self.simulate()
 
     def test_no_stray_change_is_stored_or_shown(self):
-        self.assertEqual(self.changes(has_strays=True), 0)
+        self.simulate(has_strays=True)
 
-    def test_a_foreign_checkpoint_changes_a_result_only_with_a_finding(self):
-        self.assertGreater(self.changes(has_strangers=True), 0)
+    def test_no_result_changes_in_a_full_cluster(self):
+        self.simulate(crowding=0.2)
 
 
 if __name__ == "__main__":
