@@ -21,7 +21,7 @@ const (
 	LevelWorkers  = 7 // queues that know their workers, and the times of jobs
 	LevelBatches  = 8 // batches of commands and of jobs, reserves on top of the limits, and retries that keep deadlines
 
-	LevelSubscriptions = 9 // subscriptions, snapshots that tell which keys have changed when, and fences apart from idempotency keys
+	LevelSubscriptions = 9 // subscriptions, snapshots that tell which keys have changed when, fences apart from idempotency keys, and cutoffs
 )
 
 // LeastLevel is the level that every member must know, whatever level the cluster uses. It is that of release 0.7.
