@@ -2,6 +2,7 @@ package agent_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/agent"
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -71,6 +73,7 @@ func TestOnlyTheSameBuildReplaysWhatACrashHasLeftUnrecorded(t *testing.T) {
 		for range 2 { // A refused start must leave the evidence.
 			s.run(0, bank(0)).failure("another build", file)
 		}
+		s.run(0, bankV2()).failure("another build") // It may have edited the first version too.
 	}
 	s.check(os.WriteFile(file, crashed, 0o600))
 	p = s.run(0, bank(0))
@@ -109,6 +112,48 @@ func TestBuildThatPanicsRecordsTheCommandsBefore(t *testing.T) {
 	s.check(err)
 	s.rebuild(file, text)
 	s.run(0, bank(0)).propose("5", "10")
+}
+
+func TestErrorOfAStoppingAgentComesAfterItsOutcome(t *testing.T) {
+	s := newSite(t, 1, 1)
+	c := s.configs[0]
+	c.App = bank(0)
+	ctx, stop := context.WithCancel(s.ctx)
+	defer stop()
+	atError := make(chan []byte, 1)
+	s.check(agent.Run(ctx, c, func(ctx context.Context, a *agent.Agent) error {
+		for {
+			if _, err := a.Propose(ctx, []byte("5")); err != nil {
+				text, _ := os.ReadFile(filepath.Join(c.Dir, "outcome"))
+				atError <- text
+				return err
+			}
+			stop()
+		}
+	}))
+	atEnd, err := os.ReadFile(filepath.Join(c.Dir, "outcome"))
+	if text := <-atError; err != nil || !bytes.Equal(text, atEnd) {
+		t.Errorf("at the error the file has %q, and at the end %q: %v", text, atEnd, err)
+	}
+}
+
+func TestVersionThatIsNotInForceCanBeRolledBack(t *testing.T) {
+	testenv.Slow(t)
+	s := newSite(t, 3, 3)
+	p, _, canary := s.run(0, bank(0)), s.run(1, bank(0)), s.run(2, bank(0))
+	p.voters(3)
+	canary.stop()
+	grown := new(struct {
+		Sum, Added int
+	})
+	apply := func(e raft.Entry) []byte {
+		grown.Sum += 5
+		return strconv.AppendInt(nil, int64(grown.Sum), 10)
+	}
+	canary = s.run(2, agent.Versions(agent.JSON(grown, apply), apply))
+	canary.propose("5", "5")
+	canary.stop()
+	s.run(2, bank(0)).propose("5", "10")
 }
 
 // unsortedSet has its members in another order in each snapshot.

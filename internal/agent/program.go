@@ -30,8 +30,9 @@ type Program struct {
 	facts chan health.Facts // capacity 1: for watchProgram
 
 	mu      sync.Mutex
-	agent   *running      // the newest; nil before the first
-	another chan struct{} // closed when agent is replaced
+	agent   *running        // the newest; nil before the first
+	another chan struct{}   // closed when agent is replaced
+	runCtx  context.Context // of Run; nil before it
 }
 
 // running is an agent that runs. After a recovery another one replaces it.
@@ -71,6 +72,9 @@ func NewProgram(cfg config.Config, app App, key string, alone bool, log io.Write
 // Run runs the agent until ctx ends. It can be called once.
 func (p *Program) Run(ctx context.Context) error {
 	defer close(p.ended)
+	p.mu.Lock()
+	p.runCtx = ctx
+	p.mu.Unlock()
 	if err := p.storeFirstKey(); err != nil {
 		return fmt.Errorf("start the agent: %w", err)
 	}
@@ -177,7 +181,22 @@ func (p *Program) Propose(ctx context.Context, key string, command []byte, logge
 		})
 		return err
 	})
-	return result, err
+	return result, p.afterStop(err)
+}
+
+// afterStop holds an error back while the program stops. A caller that exits at an error would otherwise leave the last
+// commands without their outcome.
+func (p *Program) afterStop(err error) error {
+	if err == nil {
+		return nil
+	}
+	p.mu.Lock()
+	ctx := p.runCtx
+	p.mu.Unlock()
+	if ctx != nil && ctx.Err() != nil {
+		<-p.ended
+	}
+	return err
 }
 
 // Read calls f when the state of this device contains all commands that were acknowledged before the
@@ -192,7 +211,7 @@ func (p *Program) ReadStale(ctx context.Context, f func()) error {
 }
 
 func (p *Program) read(ctx context.Context, f func(), await func(*running, *device) error) error {
-	return p.withDevice(ctx, func(r *running, d *device) error {
+	err := p.withDevice(ctx, func(r *running, d *device) error {
 		if err := await(r, d); err != nil {
 			return err
 		}
@@ -204,6 +223,7 @@ func (p *Program) read(ctx context.Context, f func(), await func(*running, *devi
 		f()
 		return nil
 	})
+	return p.afterStop(err)
 }
 
 // Snapshot replaces the log by a snapshot of the state now.

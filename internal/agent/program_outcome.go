@@ -43,11 +43,12 @@ func idOf(e raft.Entry) entryID { return entryID{e.Index, e.Term, e.Time} }
 type outcome struct {
 	at      entryID
 	version int // in force
+	newest  int // of the program
 	seal    string
 }
 
 func (o outcome) encode() []byte {
-	line := fmt.Appendf(nil, "%d %d %d %d %s", o.at.index, o.at.term, o.at.time, o.version, o.seal)
+	line := fmt.Appendf(nil, "%d %d %d %d %d %s", o.at.index, o.at.term, o.at.time, o.version, o.newest, o.seal)
 	return fmt.Appendf(line, " %08x\n", crc32.ChecksumIEEE(line))
 }
 
@@ -56,7 +57,7 @@ func (f outcomeFile) read() (r appRun, o outcome) {
 	text, _ := smallfile.Read(string(f), maxOutcomeBytes)
 	first, second := text[:min(runBytes, len(text))], text[min(runBytes, len(text)):]
 	_, _ = fmt.Sscanf(string(first), "%x %d", &r.binary, &r.end)
-	_, _ = fmt.Sscan(string(second), &o.at.index, &o.at.term, &o.at.time, &o.version, &o.seal)
+	_, _ = fmt.Sscan(string(second), &o.at.index, &o.at.term, &o.at.time, &o.version, &o.newest, &o.seal)
 	if !bytes.HasPrefix(second, o.encode()) {
 		o = outcome{}
 	}

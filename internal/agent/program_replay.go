@@ -27,10 +27,10 @@ var errUncheckedReplay = errors.New("the replay of the commands is not checked y
 
 // replay is what the App knows about its earlier runs. Only the loop uses it while that runs.
 type replay struct {
-	hasSums  bool       // the App is an agent.JSON; NewProgram sets it
-	last     appRun     // from the file, with an end that the log bounds
-	end      raft.Index // of this run, unless the last one has come further
-	isStored bool       // the file names this run
+	hasSums bool       // the App is an agent.JSON; NewProgram sets it
+	last    appRun     // from the file, with an end that the log bounds
+	end     raft.Index // of this run, unless the last one has come further
+	stored  *appRun    // what this run has written to the file
 }
 
 // expectOutcome prepares the checks of the replay. The stored outcome counts if the log has its entry.
@@ -56,16 +56,16 @@ func (a *programApp) admit(index raft.Index) error {
 	if !r.hasSums || a.expected != nil {
 		return nil
 	}
-	// A program with versions keeps the code of each.
-	if index < r.last.end && r.last.binary != appstate.SumOfBinary() && a.inForce() == a.newest {
+	if index < r.last.end && r.last.binary != appstate.SumOfBinary() {
 		return fmt.Errorf("another build of this program has applied the last commands, and has ended before it recorded their outcome. Nothing is "+
-			"lost: start that build once, and then this one. Or, if Apply still does the same with those commands, delete %s", a.outcomeFile)
+			"lost: run that build until the cluster has a leader, stop it with SIGTERM, and then start this one. Or, if Apply still does the same "+
+			"with those commands, delete %s", a.outcomeFile)
 	}
 	if index == r.last.end { // If Apply panics here again, a corrected build needs the outcome of the commands before.
 		_ = a.storeOutcome()
 	}
-	if !r.isStored {
-		r.isStored = a.outcomeFile.writeRun(appRun{binary: appstate.SumOfBinary()}) == nil
+	if run := a.runUntil(0); (r.stored == nil || *r.stored != run) && a.outcomeFile.writeRun(run) == nil {
+		r.stored = new(run)
 	}
 	r.end = max(r.end, index+1)
 	return nil
@@ -73,10 +73,18 @@ func (a *programApp) admit(index raft.Index) error {
 
 // endRun records how far this run has come. The loop has ended.
 func (a *programApp) endRun() error {
-	if err := a.storeOutcome(); err != nil || !a.replay.isStored {
+	if err := a.storeOutcome(); err != nil || a.replay.stored == nil {
 		return err
 	}
-	return a.outcomeFile.writeRun(appRun{appstate.SumOfBinary(), a.replay.end})
+	return a.outcomeFile.writeRun(a.runUntil(a.replay.end))
+}
+
+// runUntil names no binary while the state is incomplete, because no start of that binary could record an outcome.
+func (a *programApp) runUntil(end raft.Index) appRun {
+	if a.isIncomplete() {
+		return appRun{}
+	}
+	return appRun{appstate.SumOfBinary(), end}
 }
 
 // checkReplay is called after each change of the state. The caller holds mu.
@@ -86,13 +94,14 @@ func (a *programApp) checkReplay() error {
 		return nil
 	}
 	parts := appstate.Fields(a.app)
-	field := parts.Differing(expected.seal, expected.version < a.newest)
+	// A program lacks the new fields of a later version that has not come into force.
+	field := parts.Differing(expected.seal, expected.version < a.newest || expected.newest > a.newest)
 	if parts == nil || field == "" || a.isUnsteady(parts) {
 		a.hasDropped = a.hasDropped || (parts != nil && field == "" && parts.Differing(expected.seal, false) != "")
 		return nil
 	}
 	return fmt.Errorf("after the replay of the commands, %s is not as it was in the last run. Its declaration, its initial value or Apply "+
-		"was edited, Apply does not do the same each time, or other code has changed it, which only a cache with `json:\"-\"` may. "+
+		"was edited, Apply or a MarshalJSON does not do the same each time, or other code has changed it, which only a cache with `json:\"-\"` may. "+
 		"Nothing is lost: keep the earlier Apply, and add a version with agent.Versions. Or, to accept the new state, delete %s", field, a.outcomeFile)
 }
 
@@ -123,7 +132,7 @@ func (a *programApp) takeOutcome() (o outcome, ok bool) {
 	if a.last == (entryID{}) || !isSound {
 		return o, false
 	}
-	o = outcome{at: a.last, version: a.inForce(), seal: string(appstate.Fields(a.app).Seal())}
+	o = outcome{at: a.last, version: a.inForce(), newest: a.newest, seal: string(appstate.Fields(a.app).Seal())}
 	a.last = entryID{}
 	return o, o.seal != ""
 }

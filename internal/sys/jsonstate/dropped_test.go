@@ -19,6 +19,30 @@ func (w *withDouble) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, (*plain)(w))
 }
 
+// viaWire decodes a member that it only derives.
+type viaWire struct{ n float32 }
+
+type wire struct {
+	N    float32
+	Sign string
+}
+
+func (v viaWire) MarshalJSON() ([]byte, error) { return json.Marshal(wire{v.n, "+"}) }
+
+func (v *viaWire) UnmarshalJSON(data []byte) error {
+	var w wire
+	err := json.Unmarshal(data, &w)
+	v.n = w.N
+	return err
+}
+
+// lenient takes any text for its zero.
+type lenient int
+
+func (lenient) MarshalText() ([]byte, error) { return []byte("off"), nil }
+
+func (*lenient) UnmarshalText([]byte) error { return nil }
+
 // reversing lists its elements in another order after each restart.
 type reversing []map[string]int
 
@@ -34,6 +58,8 @@ func TestStoredValueThatTheTypeDropsIsRefused(t *testing.T) {
 		Temp   int `json:"temp°C"`
 		Strict int `json:",case:strict"`
 		Short  float32
+		Wired  map[string]*viaWire
+		Levels []lenient
 		Two    [2]int
 		Mode   folded
 		Text   float32   `json:",string"`
@@ -48,6 +74,9 @@ func TestStoredValueThatTheTypeDropsIsRefused(t *testing.T) {
 		`{"Pairs":[{"N":1,"Double":2}]}`:              "",
 		`{"Pairs":[{"N":1,"Double":7}]}`:              "",
 		`{"Pairs":[{"N":1,"Double":7,"M":1}]}`:        "state.Pairs[0].M has no field",
+		`{"Wired":{"a":{"N":1,"Sign":"-"}}}`:          "",
+		`{"Wired":{"a":{"N":16777217}}}`:              "state.Wired.a.N is",
+		`{"Levels":["on"]}`:                           "state.Levels[0] is",
 		`{"Temp":21}`:                                 "`json:\"Temp\"`",
 		`{"strict":1}`:                                "state.strict has no field",
 		`{"Short":0.1}`:                               "",
