@@ -56,9 +56,8 @@
 //     replay them.
 //   - PUT /seal hands over a command of up to 4 KiB, such as a state checksum, in the same way. The agent
 //     appends the newest such command, unless a checkpoint covers its number.
-//   - PUT /checked records that a state agrees with the outcomes that the Python module keeps in the log. A
-//     client calls it before it stores a checkpoint, and for each checkpoint that it loads. If it could not
-//     compare that checkpoint, it sends a reason as the body.
+//   - PUT /checked records that a state agrees with the outcomes that the Python module keeps in the log. That
+//     module calls it before it stores a checkpoint. A body is reported if the present checkpoint lacks a record.
 //   - PUT /stopped reports that the program cannot continue, and DELETE /stopped withdraws the report.
 //   - PUT /unsure reports that a change may be lost. The first reason from each device stays until
 //     DELETE /stopped?all=true.

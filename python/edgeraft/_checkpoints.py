@@ -1,10 +1,4 @@
-"""Stores the checkpoints that are due, and marks each checkpoint that this program stores or takes as checked.
-
-The mark says that a checkpoint agrees with the outcomes that it has deleted from the log. A stored checkpoint without one may be
-from a module up to release 0.5, which ignored outcomes. If an object has marks, but none for the checkpoint that a program starts
-from, that is the finding object_unsure, also for the module of release 0.7. So the mark is always written before the checkpoint. A
-full cluster refuses the mark, so it is written again when the checkpoint has made room.
-"""
+"""Stores the checkpoints that are due."""
 from __future__ import annotations
 
 import logging
@@ -28,7 +22,6 @@ class Checkpoint(NamedTuple):
     lineage: str
     number: int
     text: Text
-    is_stored: bool = False  # The cluster has this checkpoint already, so only the mark is left to write.
 
     def position(self) -> Query:
         return {"lineage": self.lineage, "number": self.number}
@@ -40,19 +33,13 @@ class Checkpoints:
     def __init__(self, remote: Remote, condition: Condition) -> None:
         self._remote = remote
         self._condition = condition
-        self._unsent: Checkpoint | None = None  # `offer` and `note` set the newest checkpoint to send, and `run` clears it.
+        self._unsent: Checkpoint | None = None  # `offer` sets the newest checkpoint to send, and `run` clears it.
         self.last_text: Text | None = None  # The last offered state stays here, so that the follower need not fetch it once it is stored.
         self._no_room = False  # The cluster had no room at the last try.
 
     def offer(self, checkpoint: Checkpoint) -> None:
         self._unsent = checkpoint
         self.last_text = checkpoint.text
-
-    def note(self, stored: Checkpoint) -> None:
-        """Notes a stored checkpoint that this program goes on with, so that it is marked as checked."""
-        unsent = self._unsent
-        if stored.number and (unsent is None or unsent.lineage != stored.lineage or unsent.number < stored.number):
-            self._unsent = stored
 
     def are_sent(self) -> bool:
         """Returns whether nothing is left to wait for. A checkpoint without room does not hold up a start."""
@@ -81,8 +68,7 @@ async def store(remote: Remote, checkpoint: Checkpoint) -> str:
     """Marks and stores a checkpoint. Returns "" for success, "again" for a transient error, or else the code of the refusal."""
     try:
         await remote.mark_checked(checkpoint.position(), checkpoint.text.data)
-        if not checkpoint.is_stored:
-            await remote.store(checkpoint.position(), checkpoint.text.data)
+        await remote.store(checkpoint.position(), checkpoint.text.data)
     except Error as error:
         if remote.is_transient(error):
             return "again"

@@ -7,14 +7,15 @@ A step is a log entry that may change the state. A step is open until an outcome
 - no cutoff lies between that step and the outcome;
 - no earlier outcome in the log meets these conditions.
 
-A program whose outcome has no room appends a cutoff. The steps that no earlier outcome settles are then settled together, by the
-checkpoint at the number of the cutoff. The agent keeps the first checkpoint that it gets for a number, so only one counts.
+A program whose outcome has no room appends a cutoff. Checkpoints then settle the steps before it that no earlier outcome settles.
+The log decides the number of each such checkpoint (see `cut_off`), and the agent keeps the first that it gets for a number.
 
 So every program that reads the log reaches the same bytes, whatever its code is. Any other checkpoint is a copy of the state at a
 number before the oldest open step. The state before the first step is empty. No I/O happens here, and no method of the program runs.
 """
 from __future__ import annotations
 
+from itertools import takewhile
 from typing import NamedTuple
 
 from ._entries import (
@@ -48,6 +49,13 @@ class Settlement(NamedTuple):
     before: State
     after: State
     results: list[str]
+
+
+class CutOff(NamedTuple):
+    """The oldest open steps, which only the checkpoint at `number` can settle."""
+
+    steps: list[Step]
+    number: int
 
 
 class Ledger:
@@ -107,9 +115,16 @@ class Ledger:
         """Returns whether `settle` has judged all outcomes that begin with the oldest open step."""
         return not (self.open and self.open[0].outcomes)
 
-    def is_cut_off(self) -> bool:
-        """Returns whether no further outcome can settle the oldest open step."""
-        return bool(self.open and self.open[0].cutoff)
+    def cut_off(self) -> CutOff | None:
+        """Returns what the next checkpoint must settle, or None if an outcome can still settle the oldest open step.
+
+        It ends before the step of another program, because only the program that makes a checkpoint knows the results.
+        """
+        if not self.open or not self.open[0].cutoff:
+            return None
+        oldest = self.open[0]
+        steps = list(takewhile(lambda step: (step.cutoff, step.program) == (oldest.cutoff, oldest.program), self.open))
+        return CutOff(steps, min([oldest.cutoff, *(step.number - 1 for step in self.open[len(steps):])]))
 
     def cover(self, number: int, text: Text) -> Settlement:
         """Settles the open steps up to a number with the state of a checkpoint. Their results are not recorded."""

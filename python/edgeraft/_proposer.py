@@ -71,7 +71,7 @@ class Proposer:
         except Obstacle:
             # The outcomes before a failure are still offered, unless a checkpoint must cover all steps. A failed guess is no
             # problem, because its steps are up to other programs.
-            if self._ledger.is_cut_off() or not (proposal or groups[0].is_guess):
+            if chosen[0].cutoff or not (proposal or groups[0].is_guess):
                 raise
         if proposal:
             self._report_reruns([step for step in chosen if step.number <= proposal.last])

@@ -21,8 +21,6 @@ ENCODING = "python"
 REPLAY_VARIABLE = "EDGERAFT_REPLAY"  # The value is NAME:NUMBER, with commas between several.
 REPORT_SECONDS = 3  # A report or a handover waits this long for the agent.
 MAX_REPORT_BYTES = 4096
-UNCHECKED = (b"a program of an earlier release has stored the state, and no newer program has compared that with the outcomes in the log. "
-             b"Callers have seen another state if the commands do not do the same each time, or were edited")
 
 log = logging.getLogger("edgeraft")
 
@@ -35,8 +33,6 @@ class Remote:
         self._version = version
         self._reported = False  # This flag is set while the object may have the finding object_stopped for this device.
         self._unsure = ""  # This reason for object_unsure stays until the agent has taken it.
-        self.loads = 0  # The follower counts the checkpoints that this program has loaded without comparing them with outcomes.
-        self._checked_loads = 0  # `mark_checked` has asked the agent about this many of those loads.
         self.name = name
         self.path = route("objects", name)
         self.accepted = _accepted(name, os.environ.get(REPLAY_VARIABLE, ""))
@@ -79,19 +75,12 @@ class Remote:
         await self._agent.call("PUT", self.path + "/checkpoint", position, data)
 
     async def mark_checked(self, position: Query, data: bytes) -> None:
-        """Records that a checkpoint agrees with the outcomes.
-
-        After a load, the request has a reason. The agent reports that reason if its present checkpoint lacks such a record.
-        """
-        loads = self.loads
-        query = {**position, "sha256": hashlib.sha256(data).hexdigest()}
+        """Marks a checkpoint before it is stored. The module of release 0.7 reports object_unsure for one without a mark."""
         try:
-            await self._agent.call("PUT", self.path + "/checked", query, UNCHECKED if loads > self._checked_loads else b"")
+            await self._agent.call("PUT", self.path + "/checked", {**position, "sha256": hashlib.sha256(data).hexdigest()}, b"")
         except Error as error:
             if self.is_transient(error):  # Any other error comes from a full cluster or a restore, and the checkpoint matters more.
                 raise
-        else:
-            self._checked_loads = loads
 
     async def hand_over(self, position: Query, data: bytes) -> None:
         """Gives the agent a checkpoint to store when this program has ended."""

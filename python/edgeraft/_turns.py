@@ -6,7 +6,6 @@ The ledger stays right whatever is decided here. The decision is only about whos
 - A step that names nobody to settle it, such as a call from curl or a switch of the version, is settled at once by a program that
   needs the state. Any program settles it after HELP_SECONDS.
 - The step of another program is taken over after DEAD_SECONDS without progress, plus time for a large state.
-- The steps before a cutoff share a checkpoint, so they go with the oldest of them.
 
 No I/O happens here.
 """
@@ -49,8 +48,6 @@ def to_settle(steps: list[Step], turn: Turn) -> list[Step]:
     another outcome when its step is the oldest. That outcome counts, so no caller starves.
     """
     leading = _leading(steps, turn)
-    if cutoff := steps[0].cutoff:
-        return [step for step in steps if leading and step.number < cutoff]
     # One guess at a time is enough: an outcome that was offered for an open step may still count.
     if turn.guessed >= steps[0].number:
         return leading

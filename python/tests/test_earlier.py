@@ -200,10 +200,9 @@ class TestOldLogs(TillTest):
             self.assertEqual((program("till.book(8)"), program("till.sums"), self.unsure()), (7, sums, ""))
             program.end()
 
-    def test_an_unmarked_checkpoint_over_outcomes_is_a_finding(self):
+    def test_a_checkpoint_whose_mark_had_no_room_is_no_finding(self):
         present = Program(self, PRESENT)
         present("till.book(5)")
         present.kill()
-        self.store(self.ask("GET")["number"], [4])
-        self.assertEqual(Program(self, PRESENT)("till.sums"), [4])
-        self.assertIn("no newer program has compared", self.unsure())
+        self.store(self.ask("GET")["number"], [5])
+        self.assertEqual((Program(self, PRESENT)("till.sums"), self.unsure()), ([5], ""))

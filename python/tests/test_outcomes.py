@@ -18,6 +18,7 @@ from edgeraft._agent import Agent
 from edgeraft._checkpoints import store
 from edgeraft._entries import CUTOFF
 from edgeraft._http import run
+from edgeraft._ledger_view import LedgerView
 from edgeraft._remote import Remote
 from own_agent import PATIENCE, aside
 from test_edits import LARGE, EditTest
@@ -269,6 +270,29 @@ class TestOutcomes(OutcomeTest):
         with mock.patch.object(Remote, "append_note", full), mock.patch.multiple("edgeraft._settler", store=contested, LAST_PAUSE=0.01):
             [drawn] = self.replicate(Notes()).notes
         self.assertEqual((self.replicate(Notes()).notes, drawn.encode() in refused[0], self.unsure()), ([drawn], False, ""))
+
+    def test_each_caller_settles_its_own_steps_after_a_cutoff(self):
+        one, other = self.replicate(Notes()), self.replicate(Notes())
+        with ThreadPoolExecutor() as pool:
+            with mock.patch("edgeraft._turns.to_settle", lambda steps, turn: []), mock.patch.object(LedgerView, "run_early", lambda view, entry, now: entry):
+                calls = [pool.submit(notes.draw, 4) for notes in (one, other)]
+                self.await_that(one, lambda view: len(view.ledger.open) == 2)
+                self.ask("POST", "/append", CUTOFF)
+            self.assertCountEqual([call.result() for call in calls], one.notes)
+
+    def test_a_start_says_that_the_state_has_no_room(self):
+        self.replicate(Notes()).__exit__()
+        self.by_curl("add", "a")
+        self.ask("POST", "/append", CUTOFF)
+
+        def start(_):
+            with self.assertRaises(edgeraft.Error) as raised:
+                edgeraft.connect(timeout=0.5).replicate(self.name, Notes())
+            return raised.exception.code
+
+        with mock.patch.object(Remote, "store", side_effect=edgeraft.Error("state_full", "full")):
+            self.assertIn("state_full", map(start, range(PATIENCE)))  # On a slow machine, a start may time out before its offer.
+        self.assertEqual(self.replicate(Notes()).notes, ["a"])
 
     def test_bytes_that_no_program_reads_change_nothing(self):
         notes = self.replicate(Notes())

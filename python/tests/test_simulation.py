@@ -77,9 +77,7 @@ class Program:
     def take_checkpoint(self):
         number, data = self.world.checkpoint
         text = Text.of(data)
-        self.remote.loads += self.view.is_beyond("lineage", number)
         _, settled_results = self.view.take_checkpoint("lineage", number, State(text, int(number > 0)), self.world.now)
-        self.checkpoints.note(Checkpoint("lineage", number, text, is_stored=True))
         self.settle(settled_results)
 
     def receive(self):
@@ -139,8 +137,8 @@ class Program:
     def offer(self, chosen):
         proposal = self.view.propose(chosen, self.world.now)
         self.world.findings += filter(None, [self.view.notices.take_finding()])
-        if chosen[0].cutoff:
-            self.stand_in = Checkpoint("lineage", chosen[0].cutoff, proposal.after)
+        if cut_off := self.view.ledger.cut_off():
+            self.stand_in = Checkpoint("lineage", cut_off.number, proposal.after)
         else:
             self.entries += encode_outcomes(proposal.outcomes, proposal.last, os.urandom(8).hex(), self.world.rng.choice([300, 60_000]))
 
@@ -180,7 +178,6 @@ class World:
         self.now = 100.0
         self.log = [({"number": 1, "version": 1, "due": True}, b"")]
         self.checkpoint = (0, b"")
-        self.checked = set()  # Programs have marked these checkpoints as checked, by number and hash.
         self.horizon = 0  # The log had this length when the checkpoint was stored.
         self.names = 0
         self.seen = []
@@ -201,11 +198,6 @@ class World:
         """Stands in for the agent at the routes of checkpoints."""
         if path.endswith("/checkpoint"):
             self.store(query["number"], body)
-            return
-        number, data = self.checkpoint
-        if body and self.checked and number and (number, hashlib.sha256(data).hexdigest()) not in self.checked:
-            self.findings.append(body.decode())
-        self.checked.add((query["number"], query["sha256"]))
 
     def store(self, number, data):
         if number > self.checkpoint[0]:
