@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/internal/sys/appstate"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -37,6 +38,44 @@ func TestSnapshotsStayAmongTheirKind(t *testing.T) {
 				t.Errorf("from kind %d to kind %d: accepted is %v", i, j, got)
 			}
 		}
+	}
+}
+
+type sumApp struct {
+	fixedApp
+	sums map[string]uint64
+}
+
+func (s sumApp) FirstSnapshot() []byte       { return s.Snapshot() }
+func (sumApp) Grown() bool                   { return false }
+func (sumApp) Scratch() appstate.App         { return nil }
+func (s sumApp) Sums(bool) map[string]uint64 { return s.sums }
+
+func TestEditIsFoundWhileAVersionThatDropsAFieldWaits(t *testing.T) {
+	file := outcomeFile(filepath.Join(t.TempDir(), outcomeName))
+	var log []raft.Entry
+	run := func(newest int, sums map[string]uint64) *programApp {
+		p := &Program{app: newProgramApp(sumApp{sums: sums})}
+		p.app.outcomeFile, p.app.newest = file, newest
+		p.app.expectOutcome(log)
+		log = append(log, raft.Entry{Index: raft.Index(len(log) + 1), Term: 1})
+		for _, e := range log {
+			p.app.change(e, func() error { return nil })
+			p.app.passOutcome(e.Index)
+		}
+		if err := p.app.endRun(); err != nil {
+			t.Fatal(err)
+		}
+		return p.app
+	}
+	run(1, map[string]uint64{"Old number": 1})
+	for range 2 {
+		if a := run(2, map[string]uint64{"New number": 1}); a.failed != nil || !a.isIncomplete() {
+			t.Fatalf("the state counts as whole, or has the error %v", a.failed)
+		}
+	}
+	if run(2, map[string]uint64{"New number": 2}).failed == nil {
+		t.Error("the edit passes")
 	}
 }
 

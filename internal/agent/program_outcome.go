@@ -42,13 +42,14 @@ func idOf(e raft.Entry) entryID { return entryID{e.Index, e.Term, e.Time} }
 // outcome is the seal of the state after an entry. Its line ends with its own checksum, because a power cut may tear it.
 type outcome struct {
 	at      entryID
-	version int // in force
-	newest  int // of the program
+	version int  // in force
+	newest  int  // of the program
+	dropped bool // the state lacks a field of the version in force
 	seal    string
 }
 
 func (o outcome) encode() []byte {
-	line := fmt.Appendf(nil, "%d %d %d %d %d %s", o.at.index, o.at.term, o.at.time, o.version, o.newest, o.seal)
+	line := fmt.Appendf(nil, "%d %d %d %d %d %t %s", o.at.index, o.at.term, o.at.time, o.version, o.newest, o.dropped, o.seal)
 	return fmt.Appendf(line, " %08x\n", crc32.ChecksumIEEE(line))
 }
 
@@ -57,7 +58,7 @@ func (f outcomeFile) read() (r appRun, o outcome) {
 	text, _ := smallfile.Read(string(f), maxOutcomeBytes)
 	first, second := text[:min(runBytes, len(text))], text[min(runBytes, len(text)):]
 	_, _ = fmt.Sscanf(string(first), "%x %d", &r.binary, &r.end)
-	_, _ = fmt.Sscan(string(second), &o.at.index, &o.at.term, &o.at.time, &o.version, &o.newest, &o.seal)
+	_, _ = fmt.Sscan(string(second), &o.at.index, &o.at.term, &o.at.time, &o.version, &o.newest, &o.dropped, &o.seal)
 	if !bytes.HasPrefix(second, o.encode()) {
 		o = outcome{}
 	}

@@ -27,10 +27,10 @@ var errUncheckedReplay = errors.New("the replay of the commands is not checked y
 
 // replay is what the App knows about its earlier runs. Only the loop uses it while that runs.
 type replay struct {
-	hasSums bool       // the App is an agent.JSON; NewProgram sets it
-	last    appRun     // from the file, with an end that the log bounds
-	end     raft.Index // of this run, unless the last one has come further
-	stored  *appRun    // what this run has written to the file
+	hasSums  bool       // the App is an agent.JSON; NewProgram sets it
+	last     appRun     // from the file, with an end that the log bounds
+	end      raft.Index // of this run, unless the last one has come further
+	isStored bool       // the file names this run
 }
 
 // expectOutcome prepares the checks of the replay. The stored outcome counts if the log has its entry.
@@ -58,14 +58,14 @@ func (a *programApp) admit(index raft.Index) error {
 	}
 	if index < r.last.end && r.last.binary != appstate.SumOfBinary() {
 		return fmt.Errorf("another build of this program has applied the last commands, and has ended before it recorded their outcome. Nothing is "+
-			"lost: run that build until the cluster has a leader, stop it with SIGTERM, and then start this one. Or, if Apply still does the same "+
-			"with those commands, delete %s", a.outcomeFile)
+			"lost: run that build until a majority of the devices runs and has a leader, stop it with SIGTERM, and then start this one. "+
+			"Or, if Apply still does the same with those commands, delete %s", a.outcomeFile)
 	}
 	if index == r.last.end { // If Apply panics here again, a corrected build needs the outcome of the commands before.
 		_ = a.storeOutcome()
 	}
-	if run := a.runUntil(0); (r.stored == nil || *r.stored != run) && a.outcomeFile.writeRun(run) == nil {
-		r.stored = new(run)
+	if !r.isStored {
+		r.isStored = a.outcomeFile.writeRun(appRun{binary: appstate.SumOfBinary()}) == nil
 	}
 	r.end = max(r.end, index+1)
 	return nil
@@ -73,18 +73,10 @@ func (a *programApp) admit(index raft.Index) error {
 
 // endRun records how far this run has come. The loop has ended.
 func (a *programApp) endRun() error {
-	if err := a.storeOutcome(); err != nil || a.replay.stored == nil {
+	if err := a.storeOutcome(); err != nil || !a.replay.isStored {
 		return err
 	}
-	return a.outcomeFile.writeRun(a.runUntil(a.replay.end))
-}
-
-// runUntil names no binary while the state is incomplete, because no start of that binary could record an outcome.
-func (a *programApp) runUntil(end raft.Index) appRun {
-	if a.isIncomplete() {
-		return appRun{}
-	}
-	return appRun{appstate.SumOfBinary(), end}
+	return a.outcomeFile.writeRun(appRun{appstate.SumOfBinary(), a.replay.end})
 }
 
 // checkReplay is called after each change of the state. The caller holds mu.
@@ -97,7 +89,7 @@ func (a *programApp) checkReplay() error {
 	// A program lacks the new fields of a later version that has not come into force.
 	field := parts.Differing(expected.seal, expected.version < a.newest || expected.newest > a.newest)
 	if parts == nil || field == "" || a.isUnsteady(parts) {
-		a.hasDropped = a.hasDropped || (parts != nil && field == "" && parts.Differing(expected.seal, false) != "")
+		a.hasDropped = a.hasDropped || expected.dropped || (parts != nil && field == "" && parts.Differing(expected.seal, false) != "")
 		return nil
 	}
 	return fmt.Errorf("after the replay of the commands, %s is not as it was in the last run. Its declaration, its initial value or Apply "+
@@ -128,11 +120,11 @@ func (a *programApp) passOutcome(applied raft.Index) {
 func (a *programApp) takeOutcome() (o outcome, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	isSound := a.expected == nil && a.failed == nil && !a.isIncomplete() // or the stored outcome must stay as evidence
+	isSound := a.expected == nil && a.failed == nil // or the stored outcome must stay as evidence
 	if a.last == (entryID{}) || !isSound {
 		return o, false
 	}
-	o = outcome{at: a.last, version: a.inForce(), newest: a.newest, seal: string(appstate.Fields(a.app).Seal())}
+	o = outcome{at: a.last, version: a.inForce(), newest: a.newest, dropped: a.isIncomplete(), seal: string(appstate.Fields(a.app).Seal())}
 	a.last = entryID{}
 	return o, o.seal != ""
 }

@@ -15,6 +15,9 @@ import (
 // ErrDropped means that a snapshot has a value which the program's type does not keep.
 var ErrDropped = errors.New("the program would lose a stored value")
 
+// probeText marks the values that findLoss has replaced.
+const probeText = "edgeraft-probe"
+
 // findLoss compares the JSON of a snapshot with that of the state which was decoded from it. If that state has grown,
 // a stored zero counts too, because the new field may be the renamed one.
 func findLoss[State any](text, keptText []byte, grown bool) *fault {
@@ -26,11 +29,15 @@ func findLoss[State any](text, keptText []byte, grown bool) *fault {
 	if f == nil {
 		return nil
 	}
-	// A MarshalJSON may add members that change by themselves, such as an age. The state is the same without them.
+	// A MarshalJSON may add members that no decoder reads, such as an age. Only those can hold anything without effect.
+	// A member that is read and then ignored cannot be told from one that an edit has forgotten.
 	t := reflect.TypeFor[State]()
-	without, _ := marshal(replaceChanged(treeOf(text), kept, t, func(any) any { return nil }))
-	var state, other State
-	if unmarshal(text, &state) != nil || unmarshal(without, &other) != nil || compare(reflect.ValueOf(&state), reflect.ValueOf(&other)) != nil {
+	probe, _ := marshal(replaceChanged(treeOf(text), kept, t, func(any) any { return []any{probeText} }))
+	var state State
+	if unmarshal(probe, &state) != nil {
+		return f
+	}
+	if again, _ := marshal(&state); again == nil || bytes.Contains(again, []byte(probeText)) {
 		return f
 	}
 	return findDropped(replaceChanged(treeOf(text), kept, t, func(kept any) any { return kept }), kept, grown)
@@ -99,7 +106,8 @@ func findDropped(stored, kept any, grown bool) *fault {
 	if stored == kept || isSameNumber(stored, kept) || (kept == nil && isBlank(stored)) {
 		return nil
 	}
-	return faultf("is %.40q, and would become %.40q; give the field a type that holds it", fmt.Sprint(stored), fmt.Sprint(kept))
+	return faultf("is %.40q, and would become %.40q; give the field a type that holds it, or, if MarshalJSON derives the member, "+
+		"take it out of the type that UnmarshalJSON decodes", fmt.Sprint(stored), fmt.Sprint(kept))
 }
 
 // findDroppedMember matches names as package json does. With the option case:strict, a name in another case stays blank.

@@ -19,7 +19,7 @@ func (w *withDouble) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, (*plain)(w))
 }
 
-// viaWire decodes a member that it only derives.
+// viaWire decodes a member and forgets it.
 type viaWire struct{ n float32 }
 
 type wire struct {
@@ -36,12 +36,12 @@ func (v *viaWire) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-// lenient takes any text for its zero.
+// lenient takes any value for its zero.
 type lenient int
 
 func (lenient) MarshalText() ([]byte, error) { return []byte("off"), nil }
 
-func (*lenient) UnmarshalText([]byte) error { return nil }
+func (*lenient) UnmarshalJSON([]byte) error { return nil }
 
 // reversing lists its elements in another order after each restart.
 type reversing []map[string]int
@@ -74,7 +74,7 @@ func TestStoredValueThatTheTypeDropsIsRefused(t *testing.T) {
 		`{"Pairs":[{"N":1,"Double":2}]}`:              "",
 		`{"Pairs":[{"N":1,"Double":7}]}`:              "",
 		`{"Pairs":[{"N":1,"Double":7,"M":1}]}`:        "state.Pairs[0].M has no field",
-		`{"Wired":{"a":{"N":1,"Sign":"-"}}}`:          "",
+		`{"Wired":{"a":{"N":1,"Sign":"-"}}}`:          "take it out of the type",
 		`{"Wired":{"a":{"N":16777217}}}`:              "state.Wired.a.N is",
 		`{"Levels":["on"]}`:                           "state.Levels[0] is",
 		`{"Temp":21}`:                                 "`json:\"Temp\"`",
