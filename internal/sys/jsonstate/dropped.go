@@ -15,71 +15,15 @@ import (
 // ErrDropped means that a snapshot has a value which the program's type does not keep.
 var ErrDropped = errors.New("the program would lose a stored value")
 
-// probeText marks the values that findLoss has replaced.
-const probeText = "edgeraft-probe"
-
 // findLoss compares the JSON of a snapshot with that of the state which was decoded from it. If that state has grown,
 // a stored zero counts too, because the new field may be the renamed one.
 func findLoss[State any](text, keptText []byte, grown bool) *fault {
 	if bytes.Equal(text, keptText) {
 		return nil
 	}
-	kept := treeOf(keptText)
-	f := findDropped(treeOf(text), kept, grown)
-	if f == nil {
-		return nil
-	}
-	// A MarshalJSON may add members that no decoder reads, such as an age. Only those can hold anything without effect.
-	// A member that is read and then ignored cannot be told from one that an edit has forgotten.
-	t := reflect.TypeFor[State]()
-	probe, _ := marshal(replaceChanged(treeOf(text), kept, t, func(any) any { return []any{probeText} }))
-	var state State
-	if unmarshal(probe, &state) != nil {
-		return f
-	}
-	if again, _ := marshal(&state); again == nil || bytes.Contains(again, []byte(probeText)) {
-		return f
-	}
-	return findDropped(replaceChanged(treeOf(text), kept, t, func(kept any) any { return kept }), kept, grown)
-}
-
-// replaceChanged replaces, in place, each number, string and boolean of stored for which kept has another one, if it
-// is a part of what a JSON method has written. Such a part has no type t.
-func replaceChanged(stored, kept any, t reflect.Type, replace func(kept any) any) any {
-	switch stored := stored.(type) {
-	case map[string]any:
-		kept, _ := kept.(map[string]any)
-		for name, value := range stored {
-			stored[name] = replaceChanged(value, kept[name], typeOfPart(t, name), replace)
-		}
-	case []any:
-		kept, _ := kept.([]any)
-		for i := range min(len(stored), len(kept)) {
-			stored[i] = replaceChanged(stored[i], kept[i], typeOfPart(t, ""), replace)
-		}
-	default:
-		if t == nil && kept != nil && findDropped(stored, kept, false) != nil {
-			return replace(kept)
-		}
-	}
-	return stored
-}
-
-// typeOfPart returns the type of a member or an element, and nil inside a type that encodes itself.
-func typeOfPart(t reflect.Type, name string) reflect.Type {
-	if t == nil || shapeOf(pointee(t)).encodesItself {
-		return nil
-	}
-	t = pointee(t)
-	for _, m := range shapeOf(t).members {
-		if m.name == name {
-			return m.field.Type
-		}
-	}
-	if kind := t.Kind(); kind == reflect.Map || kind == reflect.Slice || kind == reflect.Array {
-		return t.Elem()
-	}
-	return reflect.TypeFor[any]()
+	stored, kept := treeOf(text), treeOf(keptText)
+	forgetDerived(stored, kept, reflect.TypeFor[State]())
+	return findDropped(stored, kept, grown)
 }
 
 // treeOf takes valid JSON, and keeps the digits of its numbers.
@@ -106,8 +50,7 @@ func findDropped(stored, kept any, grown bool) *fault {
 	if stored == kept || isSameNumber(stored, kept) || (kept == nil && isBlank(stored)) {
 		return nil
 	}
-	return faultf("is %.40q, and would become %.40q; give the field a type that holds it, or, if MarshalJSON derives the member, "+
-		"take it out of the type that UnmarshalJSON decodes", fmt.Sprint(stored), fmt.Sprint(kept))
+	return faultf("is %.40q, and would become %.40q; give the field a type that holds it", fmt.Sprint(stored), fmt.Sprint(kept))
 }
 
 // findDroppedMember matches names as package json does. With the option case:strict, a name in another case stays blank.

@@ -19,7 +19,7 @@ func (w *withDouble) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, (*plain)(w))
 }
 
-// viaWire decodes a member and forgets it.
+// viaWire decodes a member that it only derives.
 type viaWire struct{ n float32 }
 
 type wire struct {
@@ -35,6 +35,20 @@ func (v *viaWire) UnmarshalJSON(data []byte) error {
 	v.n = w.N
 	return err
 }
+
+// unread decodes nothing, and renamed decodes nothing under the name that it writes.
+type (
+	unread  struct{ Cents int }
+	renamed struct{ Price int }
+)
+
+func (f unread) MarshalJSON() ([]byte, error) {
+	return fmt.Appendf(nil, `{"Cents":%d}`, f.Cents), nil
+}
+
+func (*unread) UnmarshalJSON([]byte) error { return nil }
+
+func (r renamed) MarshalJSON() ([]byte, error) { return unread{r.Price}.MarshalJSON() }
 
 // lenient takes any value for its zero.
 type lenient int
@@ -60,6 +74,8 @@ func TestStoredValueThatTheTypeDropsIsRefused(t *testing.T) {
 		Short  float32
 		Wired  map[string]*viaWire
 		Levels []lenient
+		Forgot unread
+		Moved  renamed
 		Two    [2]int
 		Mode   folded
 		Text   float32   `json:",string"`
@@ -74,9 +90,11 @@ func TestStoredValueThatTheTypeDropsIsRefused(t *testing.T) {
 		`{"Pairs":[{"N":1,"Double":2}]}`:              "",
 		`{"Pairs":[{"N":1,"Double":7}]}`:              "",
 		`{"Pairs":[{"N":1,"Double":7,"M":1}]}`:        "state.Pairs[0].M has no field",
-		`{"Wired":{"a":{"N":1,"Sign":"-"}}}`:          "take it out of the type",
+		`{"Wired":{"a":{"N":1,"Sign":"-"}}}`:          "",
 		`{"Wired":{"a":{"N":16777217}}}`:              "state.Wired.a.N is",
 		`{"Levels":["on"]}`:                           "state.Levels[0] is",
+		`{"Forgot":{"Cents":5}}`:                      "state.Forgot.Cents is",
+		`{"Moved":{"Cents":5}}`:                       "state.Moved.Cents is",
 		`{"Temp":21}`:                                 "`json:\"Temp\"`",
 		`{"strict":1}`:                                "state.strict has no field",
 		`{"Short":0.1}`:                               "",
