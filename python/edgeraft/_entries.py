@@ -94,6 +94,7 @@ class Step:
         self.parts: dict[bytes, dict[int, bytes]] = {}  # The ledger collects here the pieces of outcomes that end with this step.
         self.cutoff = 0  # The ledger sets this to the number of the first cutoff after this step.
         self.is_offered = False  # The ledger sets this flag when a later entry has an outcome that includes this step.
+        self.is_chosen = False  # The view sets this flag once this program is to settle the step.
         self.is_replay = False  # The view sets this flag if the step was committed before this program had caught up.
         self.is_accepted = False  # The view sets this flag if a person accepts whatever this program makes of the step.
         self.arrived = 0.0  # The view sets the time of arrival, by this program's clock.

@@ -5,7 +5,8 @@ The ledger stays right whatever is decided here. The decision is only about whos
 - A program settles its own steps, so that the caller's code decides.
 - A step that names nobody to settle it, such as a call from curl or a switch of the version, is settled at once by a program that
   needs the state. Any program settles it after HELP_SECONDS.
-- The step of another program is taken over after DEAD_SECONDS without progress, plus time for a large state.
+- The step of another program is taken over after DEAD_SECONDS without progress, plus time for a large state. It then stays
+  with this program, even if it needs another try.
 
 No I/O happens here.
 """
@@ -60,7 +61,7 @@ def _leading(steps: list[Step], turn: Turn) -> list[Step]:
     """Returns the oldest open steps, as far as this program is to settle them."""
     oldest = steps[0]
     is_abandoned = oldest.settles is not Settles.ANYONE and not turn.is_own(oldest)
-    if is_abandoned and not turn.has_waited(turn.progress_at):
+    if is_abandoned and not oldest.is_chosen and not turn.has_waited(turn.progress_at):
         return []
     is_needed = turn.is_needed or any(map(turn.is_own, steps))
     if oldest.settles is Settles.ANYONE and not is_needed and turn.now < turn.progress_at + HELP_SECONDS + turn.delay:

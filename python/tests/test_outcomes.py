@@ -281,18 +281,24 @@ class TestOutcomes(OutcomeTest):
             self.assertCountEqual([call.result() for call in calls], one.notes)
 
     def test_a_start_says_that_the_state_has_no_room(self):
-        self.replicate(Notes()).__exit__()
-        self.by_curl("add", "a")
-        self.ask("POST", "/append", CUTOFF)
+        with self.killed(), self.replicate(Notes()) as notes:
+            notes.add("a")
+        self.by_curl("add", "b")
+        append = Remote.append_note
+
+        async def full(remote, entry):
+            if entry != CUTOFF:
+                raise edgeraft.Error("state_full", "full")
+            return await append(remote, entry)
 
         def start(_):
             with self.assertRaises(edgeraft.Error) as raised:
                 edgeraft.connect(timeout=0.5).replicate(self.name, Notes())
             return raised.exception.code
 
-        with mock.patch.object(Remote, "store", side_effect=edgeraft.Error("state_full", "full")):
+        with mock.patch.object(Remote, "store", side_effect=edgeraft.Error("state_full", "full")), mock.patch.object(Remote, "append_note", full):
             self.assertIn("state_full", map(start, range(PATIENCE)))  # On a slow machine, a start may time out before its offer.
-        self.assertEqual(self.replicate(Notes()).notes, ["a"])
+        self.assertEqual(self.replicate(Notes()).notes, ["a", "b"])
 
     def test_bytes_that_no_program_reads_change_nothing(self):
         notes = self.replicate(Notes())

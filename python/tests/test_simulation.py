@@ -267,6 +267,19 @@ class TestTurns(unittest.TestCase):
                 turn = _turns.Turn("other", now=waited, progress_at=0, state_bytes=0, is_needed=True, guessed=0, delay=0)
                 self.assertEqual(_turns.to_settle([step], turn), settled)
 
+    def test_dead_callers_before_a_cutoff_cost_one_wait(self):
+        world = World(1)
+        for entry in *(b'{"call":"add","args":[1,0],"id":"%s.1","settles":1}' % name for name in (b"a", b"b", b"a")), CUTOFF:
+            world.append(entry)
+        program = Program(world)
+        program.view.readers = 1
+        for waited in 0, 11:  # The switch to the first version needs no wait.
+            world.now += waited
+            for _ in range(200):
+                program.propose()
+                program.receive()
+        self.assertEqual(program.view.ledger.open, [])
+
 
 @mock.patch.object(_turns, "DEAD_SECONDS", 2)  # A short run then often takes a program for dead.
 class TestSimulation(unittest.TestCase):
