@@ -280,6 +280,16 @@ class TestOutcomes(OutcomeTest):
                 self.ask("POST", "/append", CUTOFF)
             self.assertCountEqual([call.result() for call in calls], one.notes)
 
+    def test_a_caller_need_not_fetch_its_own_checkpoint(self):
+        notes = self.replicate(Notes())
+        append = Remote.append_note
+
+        async def cut_off(remote, entry):
+            return await append(remote, CUTOFF)
+
+        with mock.patch.object(Remote, "append_note", cut_off), mock.patch("edgeraft._follower.Follower._open", side_effect=AssertionError):
+            self.assertEqual([notes.draw(100_000)], notes.notes)
+
     def test_a_start_says_that_the_state_has_no_room(self):
         with self.killed(), self.replicate(Notes()) as notes:
             notes.add("a")

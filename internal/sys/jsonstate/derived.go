@@ -2,6 +2,7 @@ package jsonstate
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 )
 
@@ -45,19 +46,19 @@ func typesOfMembers(t reflect.Type, members map[string]any) (types map[string]re
 	}
 	types = map[string]reflect.Type{}
 	isWhole = len(names) == len(members)
-	match := func(f reflect.StructField) {
-		if name, found := names[fold(jsonName(f))]; found {
+	match := func(f reflect.StructField, name string) {
+		if name, found := names[fold(name)]; found {
 			types[name] = f.Type
 		} else if !hasOption(f, "omitempty") && !hasOption(f, "omitzero") {
 			isWhole = false
 		}
 	}
 	for _, m := range shapeOf(t).members {
-		match(m.field)
+		match(m.field, m.name)
 	}
 	for _, f := range shapeOf(t).fields {
-		if f.role == hidden {
-			match(f.StructField)
+		if f.role == hidden || f.Tag.Get("json") == "-" && !slices.Contains(stateless, pointee(f.Type)) { // Methods may store these too.
+			match(f.StructField, f.Name)
 		}
 	}
 	return types, isWhole

@@ -40,6 +40,9 @@ func (v *viaWire) UnmarshalJSON(data []byte) error {
 type (
 	unread  struct{ Cents int }
 	renamed struct{ Price int }
+	dashed  struct {
+		Price int `json:"-"`
+	}
 )
 
 func (f unread) MarshalJSON() ([]byte, error) {
@@ -49,6 +52,8 @@ func (f unread) MarshalJSON() ([]byte, error) {
 func (*unread) UnmarshalJSON([]byte) error { return nil }
 
 func (r renamed) MarshalJSON() ([]byte, error) { return unread{r.Price}.MarshalJSON() }
+
+func (d dashed) MarshalJSON() ([]byte, error) { return unread{d.Price}.MarshalJSON() }
 
 // lenient takes any value for its zero.
 type lenient int
@@ -75,6 +80,7 @@ func TestStoredValueThatTheTypeDropsIsRefused(t *testing.T) {
 		Wired  map[string]*viaWire
 		Levels []lenient
 		Forgot unread
+		Dashed dashed
 		Moved  renamed
 		Two    [2]int
 		Mode   folded
@@ -95,6 +101,7 @@ func TestStoredValueThatTheTypeDropsIsRefused(t *testing.T) {
 		`{"Levels":["on"]}`:                           "state.Levels[0] is",
 		`{"Forgot":{"Cents":5}}`:                      "state.Forgot.Cents is",
 		`{"Moved":{"Cents":5}}`:                       "state.Moved.Cents is",
+		`{"Dashed":{"Cents":5}}`:                      "each field under its own name",
 		`{"Temp":21}`:                                 "`json:\"Temp\"`",
 		`{"strict":1}`:                                "state.strict has no field",
 		`{"Short":0.1}`:                               "",

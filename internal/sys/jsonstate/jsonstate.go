@@ -162,7 +162,11 @@ func (c *Codec[State]) Decode(data []byte, state *State, mayDrop bool) error {
 	first, firstEscaped := bytes.CutPrefix(c.first, []byte(escapedHeader))
 	grown := fillNewFields(v, text, first, firstEscaped)
 	if f := findLoss[State](text, kept, grown); f != nil {
-		return fmt.Errorf("%w: %w. To change or drop the value, add a version with agent.Versions", ErrDropped, f)
+		err := fmt.Errorf("%w: %w. To change or drop the value, add a version with agent.Versions", ErrDropped, f)
+		if c.hasMethods {
+			err = fmt.Errorf("%w. A MarshalJSON that derives a member must always write it, and each field under its own name", err)
+		}
+		return err
 	}
 	makeMaps(v, c.maps)
 	c.grown = grown
