@@ -57,9 +57,17 @@ func typesOfMembers(t reflect.Type, members map[string]any) (types map[string]re
 		match(m.field, m.name)
 	}
 	for _, f := range shapeOf(t).fields {
-		if f.role == hidden || f.Tag.Get("json") == "-" && !slices.Contains(stateless, pointee(f.Type)) { // Methods may store these too.
+		if f.isLeftToMethods() {
 			match(f.StructField, f.Name)
 		}
 	}
 	return types, isWhole
+}
+
+// isLeftToMethods reports whether a field may have data that package json skips, but that JSON methods can store.
+func (f field) isLeftToMethods() bool {
+	if f.Tag.Get("json") == "-" {
+		return !slices.Contains(stateless, pointee(f.Type))
+	}
+	return f.role == hidden
 }
