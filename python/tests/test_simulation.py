@@ -267,6 +267,20 @@ class TestTurns(unittest.TestCase):
                 turn = _turns.Turn("other", now=waited, progress_at=0, state_bytes=0, is_needed=True, guessed=0, delay=0)
                 self.assertEqual(_turns.to_settle([step], turn), settled)
 
+    def test_a_read_waits_between_the_arrival_of_an_early_call_and_its_outcome(self):
+        world = World(1)
+        program = Program(world)
+        view = program.view
+        view.readers = 1
+        for act in program.propose, program.propose, program.propose, program.receive, program.receive:
+            act()
+        world.append(view.run_early(view.register_call(b'{"call":"add","args":[1,0]}')[1], world.now))
+        view.take(*world.log[-1], world.now)
+        has_settled = view.after_run()
+        self.assertFalse(has_settled())
+        program.settle(None)
+        self.assertEqual((has_settled(), view.ledger.open), (True, []))
+
     def test_dead_callers_before_a_cutoff_cost_one_wait(self):
         world = World(1)
         for entry in *(b'{"call":"add","args":[1,0],"id":"%s.1","settles":1}' % name for name in (b"a", b"b", b"a")), CUTOFF:
