@@ -99,6 +99,13 @@ func (p *Process) Kill() {
 	<-p.done
 }
 
+// Abort ends the process with SIGABRT, on which some runtimes print their stacks.
+func (p *Process) Abort() {
+	p.t.Helper()
+	p.signal(syscall.SIGABRT)
+	<-p.done
+}
+
 // Pause stops the process with SIGSTOP. A machine that hangs has the same effect.
 func (p *Process) Pause() { p.t.Helper(); p.signal(syscall.SIGSTOP) }
 

@@ -59,8 +59,9 @@ func TestPythonClient(t *testing.T) {
 			t.Parallel()
 			withTests := slices.Concat(env, []string{env[0] + ":../../python/tests", "EDGERAFT_TEST_PYTHON=" + strings.Join(python, " ")})
 			tests := lab.Start(t, lab.Command{Name: "the Python " + name, Env: withTests,
-				Args: append(python, "-X", "dev", "-W", "error", "-m", "unittest", "test_locks", "test_fences", "test_types", "test_objects", "test_edits", "test_reads", "test_outcomes", "test_blocks")})
+				Args: append(python, "-X", "dev", "-W", "error", "-m", "unittest", "test_locks", "test_fences", "test_types", "test_objects", "test_edits", "test_reads", "test_outcomes", "test_blocks", "test_waits")})
 			if err := tests.Wait(10 * time.Minute); err != nil {
+				tests.Abort() // With -X dev, a Python that hangs then prints where each thread waits.
 				t.Errorf("locks and objects: %v\n%s", err, tests.Log())
 			}
 		})

@@ -6,7 +6,6 @@ import contextlib
 import errno
 import json
 import os
-import queue
 import socket
 import threading
 import time
@@ -112,18 +111,18 @@ class Answer:
 
 
 class ThreadWakeup:
-    """An event for one waiter. Unlike those of `threading`, it has no lock that Ctrl-C could leave held."""
+    """An event for one wait. Ctrl-C can jam a `threading.Event`, and before Python 3.13 a `SimpleQueue` can miss its timeout."""
 
     def __init__(self) -> None:
-        self._tokens: queue.SimpleQueue[bool] = queue.SimpleQueue()
+        self._unset = threading.Lock()
+        self._unset.acquire()
 
     def set(self) -> None:
-        self._tokens.put(True)
+        with contextlib.suppress(RuntimeError):  # The event is set already.
+            self._unset.release()
 
     def wait(self, seconds: Optional[float]) -> bool:
-        with contextlib.suppress(queue.Empty):
-            return self._tokens.get(timeout=None if seconds is None else max(finite(seconds), 0))
-        return False
+        return self._unset.acquire(timeout=-1 if seconds is None else max(finite(seconds), 0))
 
 
 class ThreadSlots:
