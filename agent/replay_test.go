@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"sync/atomic"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/agent"
@@ -186,27 +185,32 @@ func TestReplayOfAnUnsortedSetIsNoEdit(t *testing.T) {
 	}
 }
 
-// aged adds a member to its JSON that is another one in each run.
-type aged struct{ Sum int }
+// doubled is an account whose JSON has a derived member.
+type doubled account
 
-var age atomic.Int64
-
-func (a aged) MarshalJSON() ([]byte, error) {
-	return fmt.Appendf(nil, `{"Sum":%d,"Age":%d}`, a.Sum, age.Load()), nil
+func (d doubled) MarshalJSON() ([]byte, error) {
+	return fmt.Appendf(nil, `{"Sum":%d,"Double":%d}`, d.Sum, 2*d.Sum), nil
 }
 
-func TestDerivedMemberIsNoEdit(t *testing.T) {
+// shown is doubled after the addition of another member.
+type shown account
+
+func (s shown) MarshalJSON() ([]byte, error) {
+	return fmt.Appendf(nil, `{"Sum":%d,"Double":%d,"Unit":"EUR"}`, s.Sum, 2*s.Sum), nil
+}
+
+func TestNewDerivedMemberIsNoEdit(t *testing.T) {
 	s := newSite(t, 1, 1)
-	run := func(fee int) *process {
-		age.Add(1)
-		state := new(aged)
-		return s.run(0, agent.JSON(state, (*account)(state).withFee(fee)))
-	}
-	p := run(0)
+	old := new(doubled)
+	p := s.run(0, agent.JSON(old, (*account)(old).withFee(0)))
 	p.propose("5", "5")
 	p.snapshot()
 	p.propose("5", "10")
 	p.stop()
+	run := func(fee int) *process {
+		state := new(shown)
+		return s.run(0, agent.JSON(state, (*account)(state).withFee(fee)))
+	}
 	run(1).failure("Sum is not as it was")
 	run(0).propose("5", "15")
 }

@@ -92,7 +92,7 @@ func (a *programApp) checkReplay() error {
 		a.hasDropped = a.hasDropped || expected.dropped || (parts != nil && field == "" && parts.Differing(expected.seal, false) != "")
 		return nil
 	}
-	return fmt.Errorf("after the replay of the commands, %s is not as it was in the last run. Its declaration, its initial value or Apply "+
+	return fmt.Errorf("after the replay of the commands, %s is not as it was in the last run. Its declaration, its JSON, its initial value or Apply "+
 		"was edited, Apply or a MarshalJSON does not do the same each time, or other code has changed it, which only a cache with `json:\"-\"` may. "+
 		"Nothing is lost: keep the earlier Apply, and add a version with agent.Versions. Or, to accept the new state, delete %s", field, a.outcomeFile)
 }

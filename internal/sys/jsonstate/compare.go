@@ -20,11 +20,13 @@ type comparer struct {
 	shared  *region         // is to be named by this walk
 	decoder reflect.Type    // the innermost type around the present value that has JSON methods
 	visited map[region]bool // below such a type, because only there can the state have a cycle
+	aside   *comparer       // walks the fields with `json:"-"`, and is its own aside; see dashed
 }
 
 // compare takes pointers to a state and to its restored copy, and returns the first difference. These are none:
 //   - nil against empty;
 //   - fields that the program does not expect back, such as locks;
+//   - a field with `json:"-"`, unless JSON methods bring it back with another value than zero;
 //   - a time's monotonic reading, and the local zone against its offset;
 //   - what the method Equal of a type with JSON methods accepts.
 func compare(state, restored reflect.Value) *fault {
@@ -49,7 +51,11 @@ func (c *comparer) differs(format string, args ...any) *fault {
 			cure += ", put only pointers to it in a map"
 		}
 	}
-	return faultf("%s; %s, %s", fmt.Sprintf(format, args...), cure, markCache)
+	ifCache := markCache
+	if c.aside == c {
+		ifCache = "or leave a cache empty in UnmarshalJSON"
+	}
+	return faultf("%s; %s, %s", fmt.Sprintf(format, args...), cure, ifCache)
 }
 
 func (c *comparer) changed(a, b reflect.Value) *fault {
@@ -65,7 +71,9 @@ func (c *comparer) value(a, b reflect.Value) *fault {
 		return c.content(a, b)
 	}
 	outer := c.decoder
-	c.decoder = a.Type()
+	if a.Type() != timeType { // only the methods around a time can lose a part of it
+		c.decoder = a.Type()
+	}
 	f := c.custom(a, b, s)
 	c.decoder = outer
 	return f
@@ -130,14 +138,34 @@ func (c *comparer) content(a, b reflect.Value) *fault {
 func (c *comparer) fields(a, b reflect.Value) *fault {
 	fields := shapeOf(a.Type()).fields
 	for i := range fields {
-		if fields[i].role == ignored {
-			continue
+		var f *fault
+		switch fields[i].role {
+		case ignored:
+		case dashed:
+			f = c.dashed(readable(a.Field(i)), readable(b.Field(i)))
+		default:
+			f = c.value(readable(a.Field(i)), readable(b.Field(i)))
 		}
-		if f := c.value(readable(a.Field(i)), readable(b.Field(i))); f != nil {
+		if f != nil {
 			return f.below(fieldStep(fields[i].StructField))
 		}
 	}
 	return nil
+}
+
+// dashed compares a field with `json:"-"`, which a MarshalJSON may store all the same. The field may also be an index
+// or a back pointer that shares memory with other fields, so it has a walk of its own.
+func (c *comparer) dashed(a, b reflect.Value) *fault {
+	isEmpty := b.IsZero() || ((b.Kind() == reflect.Map || b.Kind() == reflect.Slice) && b.Len() == 0)
+	if isEmpty || c.decoder == nil || !shapeOf(c.decoder).encodesItself {
+		return nil
+	}
+	if c.aside == nil {
+		c.aside = &comparer{visited: map[region]bool{}}
+		c.aside.aside = c.aside
+	}
+	c.aside.decoder = c.decoder
+	return c.aside.value(a, b)
 }
 
 // readable lifts the restrictions of package reflect on an unexported field.

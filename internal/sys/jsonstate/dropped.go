@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"math/big"
-	"reflect"
 	"slices"
 	"strings"
 )
@@ -17,13 +16,13 @@ var ErrDropped = errors.New("the program would lose a stored value")
 
 // findLoss compares the JSON of a snapshot with that of the state which was decoded from it. If that state has grown,
 // a stored zero counts too, because the new field may be the renamed one.
-func findLoss[State any](text, keptText []byte, grown bool) *fault {
+//
+// A member that a MarshalJSON derives counts as well, because an earlier program may have had a field for it.
+func findLoss(text, keptText []byte, grown bool) *fault {
 	if bytes.Equal(text, keptText) {
 		return nil
 	}
-	stored, kept := treeOf(text), treeOf(keptText)
-	forgetDerived(stored, kept, reflect.TypeFor[State]())
-	return findDropped(stored, kept, grown)
+	return findDropped(treeOf(text), treeOf(keptText), grown)
 }
 
 // treeOf takes valid JSON, and keeps the digits of its numbers.

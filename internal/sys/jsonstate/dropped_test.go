@@ -40,7 +40,7 @@ func (v *viaWire) UnmarshalJSON(data []byte) error {
 type (
 	unread  struct{ Cents int }
 	renamed struct{ Price int }
-	dashed  struct {
+	tagged  struct {
 		Price int `json:"-"`
 	}
 )
@@ -53,7 +53,7 @@ func (*unread) UnmarshalJSON([]byte) error { return nil }
 
 func (r renamed) MarshalJSON() ([]byte, error) { return unread{r.Price}.MarshalJSON() }
 
-func (d dashed) MarshalJSON() ([]byte, error) { return unread{d.Price}.MarshalJSON() }
+func (d tagged) MarshalJSON() ([]byte, error) { return unread{d.Price}.MarshalJSON() }
 
 // lenient takes any value for its zero.
 type lenient int
@@ -80,7 +80,7 @@ func TestStoredValueThatTheTypeDropsIsRefused(t *testing.T) {
 		Wired  map[string]*viaWire
 		Levels []lenient
 		Forgot unread
-		Dashed dashed
+		Dashed tagged
 		Moved  renamed
 		Two    [2]int
 		Mode   folded
@@ -94,14 +94,14 @@ func TestStoredValueThatTheTypeDropsIsRefused(t *testing.T) {
 		`{"Count":0}`:                                 "",
 		`{"Pairs":[{"M":1}]}`:                         "state.Pairs[0].M has no field",
 		`{"Pairs":[{"N":1,"Double":2}]}`:              "",
-		`{"Pairs":[{"N":1,"Double":7}]}`:              "",
-		`{"Pairs":[{"N":1,"Double":7,"M":1}]}`:        "state.Pairs[0].M has no field",
-		`{"Wired":{"a":{"N":1,"Sign":"-"}}}`:          "",
+		`{"Pairs":[{"N":1,"Double":7}]}`:              `state.Pairs[0].Double is "7", and would become "2"`,
+		`{"Wired":{"a":{"N":1,"Sign":"+"}}}`:          "",
+		`{"Wired":{"a":{"N":1,"Sign":"-"}}}`:          "state.Wired.a.Sign is",
 		`{"Wired":{"a":{"N":16777217}}}`:              "state.Wired.a.N is",
 		`{"Levels":["on"]}`:                           "state.Levels[0] is",
 		`{"Forgot":{"Cents":5}}`:                      "state.Forgot.Cents is",
 		`{"Moved":{"Cents":5}}`:                       "state.Moved.Cents is",
-		`{"Dashed":{"Cents":5}}`:                      "each field under its own name",
+		`{"Dashed":{"Cents":5}}`:                      "An UnmarshalJSON must restore",
 		`{"Temp":21}`:                                 "`json:\"Temp\"`",
 		`{"strict":1}`:                                "state.strict has no field",
 		`{"Short":0.1}`:                               "",

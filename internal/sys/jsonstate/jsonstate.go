@@ -21,6 +21,8 @@ import (
 // escapedHeader is no JSON, so a program that does not know the escapes refuses such a snapshot.
 const escapedHeader = "edgeraft-json-1\n"
 
+const ruleOfMethods = "An UnmarshalJSON must restore all that its MarshalJSON needs to write the same again, and neither may use the clock"
+
 // Codec encodes and decodes the states of one type. Its methods must not be called at the same time.
 type Codec[State any] struct {
 	flaw       *fault     // of the type
@@ -102,8 +104,8 @@ func (c *Codec[State]) finish(state *State, data []byte) ([]byte, error) {
 	restored := new(State)
 	_ = unmarshal(text, restored) // verify has decoded it
 	if again, err := marshal(restored); err == nil {
-		if f := findLoss[State](text, again, false); f != nil {
-			return nil, fmt.Errorf("state%s has other JSON after a restart; give its type JSON methods that write one form of each value", f.path)
+		if f := findLoss(text, again, false); f != nil {
+			return nil, fmt.Errorf("state%s has other JSON after a restart. %s", f.path, ruleOfMethods)
 		}
 	}
 	return data, nil
@@ -161,10 +163,10 @@ func (c *Codec[State]) Decode(data []byte, state *State, mayDrop bool) error {
 	v := reflect.ValueOf(&restored).Elem()
 	first, firstEscaped := bytes.CutPrefix(c.first, []byte(escapedHeader))
 	grown := fillNewFields(v, text, first, firstEscaped)
-	if f := findLoss[State](text, kept, grown); f != nil {
+	if f := findLoss(text, kept, grown); f != nil {
 		err := fmt.Errorf("%w: %w. To change or drop the value, add a version with agent.Versions", ErrDropped, f)
 		if c.hasMethods {
-			err = fmt.Errorf("%w. A MarshalJSON that derives a member must always write it, and each field under its own name", err)
+			err = fmt.Errorf("%w. %s", err, ruleOfMethods)
 		}
 		return err
 	}

@@ -46,7 +46,7 @@ func flatten(t reflect.Type, parent member, outer []reflect.Type) (all []member)
 		}
 		inner := pointee(f.Type)
 		switch role := roleOf(f); {
-		case role == ignored || role == hidden:
+		case role == ignored || role == dashed || role == hidden:
 		case role == stored || tagName(f) != "":
 			all = append(all, m)
 		case slices.Contains(outer, inner):

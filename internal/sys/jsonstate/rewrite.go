@@ -92,7 +92,7 @@ func (r rewriter) fields(v reflect.Value) *fault {
 	for i, field := range shapeOf(v.Type()).fields {
 		var f *fault
 		switch {
-		case field.role == ignored || field.role == hidden:
+		case field.role == ignored || field.role == dashed || field.role == hidden:
 		case field.IsExported():
 			f = r.value(v.Field(i))
 		case field.Type.Kind() == reflect.Struct: // embedded, so its exported fields can be set

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"math"
 	"reflect"
-	"slices"
 	"strings"
 	"time"
 )
@@ -16,8 +15,8 @@ import (
 // The sums leave out what a snapshot does not keep. They are stored, so they
 // are the same on every machine and in every release. A state with a cycle has none.
 //
-// With byFields, a struct whose data is all exported counts by its fields, although it has JSON methods. These may add
-// members that change by themselves, such as an age.
+// With byFields, a struct whose data is all exported counts by its fields, although it has JSON methods. A program
+// can then add a field to it.
 func Sums(state any, byFields bool) map[string]uint64 {
 	s := summer{totals: map[class]*uint64{}, byFields: byFields}
 	v := reflect.ValueOf(state).Elem()
@@ -137,7 +136,7 @@ func (s *summer) value(v reflect.Value, total *uint64, name string, way uint64) 
 // showsAllData reports whether the exported fields of a type are its value.
 func showsAllData(t reflect.Type) bool {
 	s := shapeOf(t)
-	return len(s.members) > 0 && s.equal == nil && !slices.ContainsFunc(s.fields, func(f field) bool { return f.role == hidden })
+	return len(s.members) > 0 && s.equal == nil && !s.hidesData()
 }
 
 // entries reuses two variables, which saves most of the time for a large map.

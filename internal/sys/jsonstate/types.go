@@ -35,6 +35,7 @@ type role int
 
 const (
 	ignored  role = iota // the program does not expect it back
+	dashed               // tagged `json:"-"`, so a cache, or stored by JSON methods
 	hidden               // unexported, so not stored
 	embedded             // its fields count as those of the outer struct
 	stored
@@ -44,8 +45,10 @@ func roleOf(f reflect.StructField) role {
 	t := pointee(f.Type)
 	embeds := t.Kind() == reflect.Struct && (f.Anonymous || (f.IsExported() && hasOption(f, "embed")))
 	switch {
-	case f.Tag.Get("json") == "-" || f.Name == "_" || slices.Contains(stateless, t):
+	case f.Name == "_" || slices.Contains(stateless, t):
 		return ignored
+	case f.Tag.Get("json") == "-":
+		return dashed
 	case embeds && (tagName(f) == "" || !f.IsExported()):
 		return embedded
 	case f.IsExported():
@@ -69,6 +72,7 @@ type shape struct {
 	encodesItself bool
 	decodesItself bool
 	equal         func(a, b reflect.Value) bool // calls the method Equal; nil without one
+	hidesData     func() bool                   // is lazy, because a type may contain itself
 }
 
 // shapes has a *shape for each reflect.Type of the program's states.
@@ -82,6 +86,7 @@ func shapeOf(t reflect.Type) *shape {
 		encodesItself: encodes(reflect.PointerTo(t)),
 		decodesItself: slices.ContainsFunc(decoders, reflect.PointerTo(t).Implements),
 		equal:         equalMethod(t),
+		hidesData:     sync.OnceValue(func() bool { return hidesData(t, map[reflect.Type]bool{}) }),
 	}
 	if t.Kind() == reflect.Struct {
 		for f := range t.Fields() {
@@ -91,6 +96,22 @@ func shapeOf(t reflect.Type) *shape {
 	}
 	shapes.Store(t, s)
 	return s
+}
+
+// hidesData reports whether a type has a field that only its JSON methods can store. An inner type with such methods
+// answers for its own fields.
+func hidesData(t reflect.Type, seen map[reflect.Type]bool) bool {
+	if seen[t] || (len(seen) > 0 && shapeOf(t).encodesItself) {
+		return false
+	}
+	seen[t] = true
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		return hidesData(t.Elem(), seen)
+	}
+	return slices.ContainsFunc(shapeOf(t).fields, func(f field) bool {
+		return f.role == hidden || f.role == dashed || (f.role != ignored && hidesData(f.Type, seen))
+	})
 }
 
 func encodes(t reflect.Type) bool { return slices.ContainsFunc(encoders, t.Implements) }
