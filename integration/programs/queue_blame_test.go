@@ -87,6 +87,7 @@ if os.fork():
 threading.Thread(target=list, args=[er.queue('water', ttl=5)]).start()
 next(er.watch('die'))
 if os.fork(): os.kill(os.getpid(), signal.SIGKILL)
+signal.alarm(600)  # Nothing else ends this orphan.
 signal.pause()`)
 	awaitWorkerCount(a, 1)
 	a.Must("put", "die", "now")
