@@ -15,9 +15,10 @@ import (
 // The state comes back whole, or an error names the field and the cure:
 //
 //   - A type with a field that JSON leaves out, such as an unexported one, refuses the start. Locks, unexported
-//     channels and functions, and fields with `json:"-"` are allowed, and are zero after a restart unless JSON methods fill them.
+//     channels and functions, and fields with `json:"-"` are allowed, and are zero unless an UnmarshalJSON fills them.
 //   - Each snapshot is decoded and compared with the state, so an UnmarshalJSON must change only its receiver. After a
-//     difference the state gets no snapshot, as App.Snapshot describes.
+//     difference the state gets no snapshot, as App.Snapshot describes. Within a type that has a MarshalJSON, the
+//     comparison includes exported fields with `json:"-"`.
 //   - A stored value that the type has no room for refuses the start, unless the App has a newer version than the snapshot.
 //     So does a member that a MarshalJSON takes from the clock.
 //

@@ -20,13 +20,12 @@ type comparer struct {
 	shared  *region         // is to be named by this walk
 	decoder reflect.Type    // the innermost type around the present value that has JSON methods
 	visited map[region]bool // below such a type, because only there can the state have a cycle
-	aside   *comparer       // walks the fields with `json:"-"`, and is its own aside; see dashed
 }
 
 // compare takes pointers to a state and to its restored copy, and returns the first difference. These are none:
 //   - nil against empty;
 //   - fields that the program does not expect back, such as locks;
-//   - a field with `json:"-"`, unless JSON methods bring it back with another value than zero;
+//   - a field with `json:"-"`, unless it is exported and a MarshalJSON may store it;
 //   - a time's monotonic reading, and the local zone against its offset;
 //   - what the method Equal of a type with JSON methods accepts.
 func compare(state, restored reflect.Value) *fault {
@@ -48,14 +47,10 @@ func (c *comparer) differs(format string, args ...any) *fault {
 	if t := c.decoder; t != nil {
 		cure = fmt.Sprintf("give %s JSON methods that store and restore all of it, or a method Equal", t)
 		if shapeOf(t).encodesItself && !encodes(t) {
-			cure += ", put only pointers to it in a map"
+			cure += ", use pointers if it is in a map"
 		}
 	}
-	ifCache := markCache
-	if c.aside == c {
-		ifCache = "or leave a cache empty in UnmarshalJSON"
-	}
-	return faultf("%s; %s, %s", fmt.Sprintf(format, args...), cure, ifCache)
+	return faultf("%s; %s, %s", fmt.Sprintf(format, args...), cure, markCache)
 }
 
 func (c *comparer) changed(a, b reflect.Value) *fault {
@@ -138,35 +133,18 @@ func (c *comparer) content(a, b reflect.Value) *fault {
 func (c *comparer) fields(a, b reflect.Value) *fault {
 	fields := shapeOf(a.Type()).fields
 	for i := range fields {
-		var f *fault
-		switch fields[i].role {
-		case ignored:
-		case dashed:
-			f = c.dashed(readable(a.Field(i)), readable(b.Field(i)))
-		default:
-			f = c.value(readable(a.Field(i)), readable(b.Field(i)))
+		if role := fields[i].role; role == ignored || (role == dashed && !c.isBelowEncoder()) {
+			continue
 		}
-		if f != nil {
+		if f := c.value(readable(a.Field(i)), readable(b.Field(i))); f != nil {
 			return f.below(fieldStep(fields[i].StructField))
 		}
 	}
 	return nil
 }
 
-// dashed compares a field with `json:"-"`, which a MarshalJSON may store all the same. The field may also be an index
-// or a back pointer that shares memory with other fields, so it has a walk of its own.
-func (c *comparer) dashed(a, b reflect.Value) *fault {
-	isEmpty := b.IsZero() || ((b.Kind() == reflect.Map || b.Kind() == reflect.Slice) && b.Len() == 0)
-	if isEmpty || c.decoder == nil || !shapeOf(c.decoder).encodesItself {
-		return nil
-	}
-	if c.aside == nil {
-		c.aside = &comparer{visited: map[region]bool{}}
-		c.aside.aside = c.aside
-	}
-	c.aside.decoder = c.decoder
-	return c.aside.value(a, b)
-}
+// isBelowEncoder reports whether a method of the program encodes the present value.
+func (c *comparer) isBelowEncoder() bool { return c.decoder != nil && shapeOf(c.decoder).encodesItself }
 
 // readable lifts the restrictions of package reflect on an unexported field.
 func readable(field reflect.Value) reflect.Value {

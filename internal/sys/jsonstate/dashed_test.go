@@ -46,24 +46,19 @@ func (s *unixTime) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-// tree rebuilds its index and its back pointers when it is decoded, and begins with an empty cache.
+// tree has two caches, and rebuilds one of them when it is decoded.
 type tree struct {
 	Children []*tree
-	Parent   *tree          `json:"-"`
-	Index    map[int]*tree  `json:"-"`
-	Cache    map[string]int `json:"-"`
-	Hits     int            `json:"-"`
+	parent   *tree `json:"-"`
+	hits     int   `json:"-"`
 }
 
-func (t *tree) MarshalJSON() ([]byte, error) { return json.Marshal(append([]*tree{}, t.Children...)) }
+func (t *tree) MarshalJSON() ([]byte, error) { return json.Marshal(t.Children) }
 
 func (t *tree) UnmarshalJSON(data []byte) error {
 	err := json.Unmarshal(data, &t.Children)
-	t.Index = map[int]*tree{}
-	t.Cache = map[string]int{}
-	for i, child := range t.Children {
-		t.Index[i] = child
-		child.Parent = t
+	for _, child := range t.Children {
+		child.parent = t
 	}
 	return err
 }
@@ -83,43 +78,27 @@ func encodingError[State any](state State) error {
 	return err
 }
 
-func TestDashedFieldComesBackZeroOrUnchanged(t *testing.T) {
-	inexact := rounded{Wait: 1500 * time.Millisecond}
+func TestExportedDashedFieldCountsBelowAMarshalJSON(t *testing.T) {
 	for want, err := range map[string]error{
-		`state.Wait is "1.5s", and comes back as "1s"`:       encodingError(inexact),
-		`state.Timer.Wait is "1.5s", and comes back as "1s"`: encodingError(wrapping{timer(inexact)}),
-		"give jsonstate.unixTime JSON methods":               encodingError(unixTime{time.Unix(1, 5)}),
+		`state.Wait is "1.5s", and comes back as "1s"`:      encodingError(rounded{Wait: 1500 * time.Millisecond}),
+		`state.Wait is "1ms", and comes back as "0s"`:       encodingError(rounded{Wait: time.Millisecond}),
+		`state.Timer.Wait is "1ms", and comes back as "0s"`: encodingError(wrapping{timer{Wait: time.Millisecond}}),
+		"give jsonstate.unixTime JSON methods":              encodingError(unixTime{time.Unix(1, 5)}),
 	} {
-		if text := fmt.Sprint(err); !strings.Contains(text, want) || strings.Contains(text, markCache) {
+		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("want %q, got %v", want, err)
 		}
 	}
-	root := new(tree)
-	if err := json.Unmarshal([]byte(`[[[],[]],[]]`), root); err != nil {
-		t.Fatal(err)
-	}
-	root.Cache["a"] = 1
-	root.Hits = 1
+	root := &tree{Children: []*tree{{Children: []*tree{}}}, hits: 1}
+	root.Children[0].parent = root
 	for name, err := range map[string]error{
 		"an exact value":    encodingError(rounded{Wait: time.Second}),
-		"caches":            encodingError(root),
+		"unexported caches": encodingError(root),
 		"a decoder's field": encodingError(loaded{}),
 	} {
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-	}
-}
-
-func TestIndexHidesNoSharedMemory(t *testing.T) {
-	root := new(tree)
-	if err := json.Unmarshal([]byte(`[[],[]]`), root); err != nil {
-		t.Fatal(err)
-	}
-	root.Children[1] = root.Children[0]
-	root.Index[1] = root.Children[0]
-	if err := encodingError(root); !strings.Contains(fmt.Sprint(err), "shares its memory") {
-		t.Error(err)
 	}
 }
 

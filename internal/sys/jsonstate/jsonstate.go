@@ -145,22 +145,33 @@ func marshalEscaped[State any](state State) ([]byte, error) {
 
 // Decode replaces a state, unless it fails. A field that data lacks gets its first value. Without mayDrop, a value in
 // data that State does not keep is an ErrDropped.
+//
+// It decodes in place, because an UnmarshalJSON may note the address of its receiver, as in a back pointer.
 func (c *Codec[State]) Decode(data []byte, state *State, mayDrop bool) error {
-	var restored State // Unmarshal would keep old keys of a map
+	old := *state
+	*state = *new(State) // Unmarshal would keep old keys of a map
+	err := c.decode(data, state, mayDrop)
+	if err != nil {
+		*state = old
+	}
+	return err
+}
+
+func (c *Codec[State]) decode(data []byte, restored *State, mayDrop bool) error {
 	text, escaped := bytes.CutPrefix(data, []byte(escapedHeader))
-	if err := unmarshal(text, &restored); err != nil {
+	if err := unmarshal(text, restored); err != nil {
 		return err
 	}
 	kept := text
-	if again, err := marshal(&restored); err == nil && !mayDrop { // after an error, Encode refuses to replace data
+	if again, err := marshal(restored); err == nil && !mayDrop { // after an error, Encode refuses to replace data
 		kept = again
 	}
 	if escaped {
-		if err := unescapeAll(&restored); err != nil {
+		if err := unescapeAll(restored); err != nil {
 			return err
 		}
 	}
-	v := reflect.ValueOf(&restored).Elem()
+	v := reflect.ValueOf(restored).Elem()
 	first, firstEscaped := bytes.CutPrefix(c.first, []byte(escapedHeader))
 	grown := fillNewFields(v, text, first, firstEscaped)
 	if f := findLoss(text, kept, grown); f != nil {
@@ -172,7 +183,6 @@ func (c *Codec[State]) Decode(data []byte, state *State, mayDrop bool) error {
 	}
 	makeMaps(v, c.maps)
 	c.grown = grown
-	*state = restored
 	return nil
 }
 

@@ -28,16 +28,17 @@ func fillNewFields(restored reflect.Value, text, first []byte, firstEscaped bool
 		if present, ok := findMember(has, m.name); ok {
 			filled = fillNewFields(part, present, had[m.name], firstEscaped) || filled
 		} else if !m.omitted && part.CanSet() {
-			// A struct of this one field keeps the options of its tag.
-			holder := reflect.New(reflect.StructOf([]reflect.StructField{{Name: m.field.Name, Type: m.field.Type, Tag: m.field.Tag}}))
-			err := unmarshal(fmt.Appendf(nil, `{"%s":%s}`, m.name, had[m.name]), holder.Interface())
+			// A struct of this one field keeps the options of its tag. It lies over the field, so that the field is decoded in place.
+			holder := reflect.StructOf([]reflect.StructField{{Name: m.field.Name, Type: m.field.Type, Tag: m.field.Tag}})
+			into := reflect.NewAt(holder, part.Addr().UnsafePointer()).Interface()
+			err := unmarshal(fmt.Appendf(nil, `{"%s":%s}`, m.name, had[m.name]), into)
 			if err == nil && firstEscaped {
-				err = unescapeAll(holder.Interface())
+				err = unescapeAll(into)
 			}
-			if err == nil { // or the program could not start
-				part.Set(holder.Elem().Field(0))
-				filled = filled || !part.IsZero()
+			if err != nil { // the program could not have started with such a first value
+				part.SetZero()
 			}
+			filled = filled || !part.IsZero()
 		}
 	}
 	return filled

@@ -35,7 +35,7 @@ type role int
 
 const (
 	ignored  role = iota // the program does not expect it back
-	dashed               // tagged `json:"-"`, so a cache, or stored by JSON methods
+	dashed               // exported with `json:"-"`, as is a cache, or a field that a MarshalJSON stores in another form
 	hidden               // unexported, so not stored
 	embedded             // its fields count as those of the outer struct
 	stored
@@ -44,10 +44,11 @@ const (
 func roleOf(f reflect.StructField) role {
 	t := pointee(f.Type)
 	embeds := t.Kind() == reflect.Struct && (f.Anonymous || (f.IsExported() && hasOption(f, "embed")))
+	hasDash := f.Tag.Get("json") == "-"
 	switch {
-	case f.Name == "_" || slices.Contains(stateless, t):
+	case f.Name == "_" || slices.Contains(stateless, t) || (hasDash && !f.IsExported()):
 		return ignored
-	case f.Tag.Get("json") == "-":
+	case hasDash:
 		return dashed
 	case embeds && (tagName(f) == "" || !f.IsExported()):
 		return embedded
