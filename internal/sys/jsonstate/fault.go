@@ -8,7 +8,7 @@ import (
 // maxPath is the length of the longest path in a message. The rest of a longer one is left out.
 const maxPath = 200
 
-const markCache = "or keep a cache in an unexported field with `json:\"-\"`"
+const markCache = "or, if it is only a cache, use an unexported field with `json:\"-\"`"
 
 // fault is what is wrong with one value of a state. Its path grows while the walk returns.
 type fault struct {

@@ -2,6 +2,7 @@ package jsonstate
 
 import (
 	"encoding/json"
+	"sync/atomic"
 	"testing"
 )
 
@@ -44,5 +45,39 @@ func TestBackPointersLeadToTheState(t *testing.T) {
 			t.Fatalf("%s was decoded", refused)
 		}
 		check("after the refusal of " + refused)
+	}
+}
+
+// anchored is like a list with a sentinel, whose methods work only at the address where it was made.
+type anchored struct {
+	self *anchored `json:"-"`
+}
+
+var strayCopies atomic.Int64
+
+func (a *anchored) MarshalJSON() ([]byte, error) {
+	if a.self != a {
+		strayCopies.Add(1)
+	}
+	return []byte("[]"), nil
+}
+
+func (a *anchored) UnmarshalJSON([]byte) error {
+	a.self = a
+	return nil
+}
+
+func TestMarshalJSONGetsNoCopy(t *testing.T) {
+	var state struct{ List anchored }
+	state.List.self = &state.List
+	c := New(&state)
+	first, _ := c.EncodeFirst(&state)
+	err := c.Decode(first, &state, false)
+	if err == nil {
+		_, err = c.Encode(&state)
+	}
+	Sums(&state, false)
+	if err != nil || strayCopies.Load() != 0 {
+		t.Errorf("%d copies, %v", strayCopies.Load(), err)
 	}
 }

@@ -3,11 +3,12 @@
 // A state is stored as the bytes of json.Marshal. One with values that JSON lacks is stored as escapedHeader and
 // the JSON of a copy in which those values are escaped.
 //
-// Three checks each return an error that names the field and the cure:
+// Four checks each return an error that names the field and the cure:
 //
 //   - The type must have no field that JSON leaves out (typecheck.go).
 //   - A snapshot must decode to a state that equals the original (compare.go).
 //   - A stored snapshot must have no value that the type drops or changes (dropped.go).
+//   - The program must not write to the initial state once a decoded one has replaced it (replaced.go).
 package jsonstate
 
 import (
@@ -31,6 +32,8 @@ type Codec[State any] struct {
 	maps       [][]member // see isOmittedMap
 	defaults   [][]member // see isOmittedDefault
 	grown      bool
+	hasDecoded bool
+	replaced   []replacedPart // by the first Decode
 }
 
 // New returns a Codec for a state.
@@ -50,7 +53,11 @@ func New[State any](first *State) *Codec[State] {
 }
 
 // Clone returns a Codec that may be used beside this one.
-func (c *Codec[State]) Clone() *Codec[State] { return new(*c) }
+func (c *Codec[State]) Clone() *Codec[State] {
+	clone := *c
+	clone.replaced = nil
+	return &clone
+}
 
 // Grown reports whether the last decoded state has a first value that its data lacks.
 func (c *Codec[State]) Grown() bool { return c.grown }
@@ -75,6 +82,11 @@ func (c *Codec[State]) EncodeFirst(state *State) ([]byte, error) {
 func (c *Codec[State]) Encode(state *State) ([]byte, error) {
 	if c.flaw != nil {
 		return nil, c.flaw
+	}
+	for _, part := range c.replaced {
+		if err := part.check(); err != nil {
+			return nil, err
+		}
 	}
 	if data, err := marshal(state); err == nil {
 		if data, err = c.finish(state, data); err == nil {
@@ -148,13 +160,19 @@ func marshalEscaped[State any](state State) ([]byte, error) {
 //
 // It decodes in place, because an UnmarshalJSON may note the address of its receiver, as in a back pointer.
 func (c *Codec[State]) Decode(data []byte, state *State, mayDrop bool) error {
+	replaced := c.replaced
+	if !c.hasDecoded {
+		replaced = replacedParts(reflect.ValueOf(state).Elem(), "")
+	}
 	old := *state
 	*state = *new(State) // Unmarshal would keep old keys of a map
-	err := c.decode(data, state, mayDrop)
-	if err != nil {
+	if err := c.decode(data, state, mayDrop); err != nil {
 		*state = old
+		return err
 	}
-	return err
+	c.hasDecoded = true
+	c.replaced = replaced
+	return nil
 }
 
 func (c *Codec[State]) decode(data []byte, restored *State, mayDrop bool) error {

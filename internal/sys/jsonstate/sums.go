@@ -111,7 +111,10 @@ func (s *summer) value(v reflect.Value, total *uint64, name string, way uint64) 
 		*total += mix(mix(way, uint64(at.Unix())), uint64(at.Nanosecond()))
 	case v.Type().NumMethod() > 0 && v.Kind() == reflect.Interface:
 	case shapeOf(v.Type()).encodesItself && v.CanInterface() && !(s.byFields && showsAllData(v.Type())):
-		text, _ := marshal(copyOf(v).Addr().Interface()) // nil after an error
+		if !v.CanAddr() { // any other value stays where it is, because it may point to itself
+			v = copyOf(v)
+		}
+		text, _ := marshal(v.Addr().Interface()) // nil after an error
 		sum, _ := SumOfSnapshot(text)
 		*total += mix(way, sum)
 	case v.Kind() == reflect.Struct:

@@ -1,0 +1,41 @@
+package jsonstate
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+)
+
+// replacedPart is a map, pointer or slice of the initial state, which Decode replaces. The program may still have it, in
+// a variable or as the receiver of a method value. No snapshot would have what the program writes there.
+type replacedPart struct {
+	path  string
+	value any
+	text  []byte // its JSON before it was replaced; nil if it has none
+}
+
+// replacedParts returns the outermost such parts of a value.
+func replacedParts(v reflect.Value, path string) (parts []replacedPart) {
+	switch v.Kind() {
+	case reflect.Map, reflect.Pointer, reflect.Slice, reflect.Interface:
+		text, _ := marshal(v.Interface())
+		return []replacedPart{{path, v.Interface(), text}}
+	case reflect.Struct:
+		for _, m := range shapeOf(v.Type()).members {
+			if part, err := v.FieldByIndexErr(m.index); err == nil { // err: an embedded pointer is nil
+				parts = append(parts, replacedParts(readable(part), path+m.path)...)
+			}
+		}
+	}
+	return parts
+}
+
+// check fails if the program has written to the part.
+func (p replacedPart) check() error {
+	text, _ := marshal(p.value)
+	if f := cmp.Or(findLoss(text, p.text, true), findLoss(p.text, text, true)); f != nil {
+		return fmt.Errorf("state%s was changed in the initial state, which a copy has replaced at the start; "+
+			"reach each map and pointer through the state, and not through another variable or a method value", f.below(p.path).path)
+	}
+	return nil
+}
