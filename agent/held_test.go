@@ -112,8 +112,8 @@ func TestOnlyAPersonEndsTheReportOfALostChange(t *testing.T) {
 	} {
 		_, err := p.socket.OpenObject(s.ctx, "o", "", 1)
 		s.check(err)
-		s.check(p.socket.ReportUnsure(s.ctx, "o", "first"))
-		s.check(p.socket.ReportUnsure(s.ctx, "o", "second"))
+		p.send("PUT", "/v1/objects/o/unsure", []byte("first"))
+		p.send("PUT", "/v1/objects/o/unsure", []byte("second"))
 		s.check(p.socket.ClearStopped(s.ctx, "o", false))
 		p.finding("object_unsure", "It says: first")
 		s.check(end(s.ctx))

@@ -96,24 +96,11 @@ func (c *Client) ReportStopped(ctx context.Context, name, reason string) error {
 	return err
 }
 
-// ReportUnsure makes it a finding that the program of an object goes on here, but may have lost a change. The agent
-// keeps the first reason, of at most 4 KiB.
-func (c *Client) ReportUnsure(ctx context.Context, name, reason string) error {
-	_, _, err := c.read(ctx, call{method: http.MethodPut, path: objectPath(name) + "/unsure", body: strings.NewReader(reason)})
-	return err
-}
-
-// ClearStopped takes back this device's ReportStopped. With all, it ends both kinds of report of all devices.
+// ClearStopped takes back this device's ReportStopped. With all, it ends every report of all devices.
 func (c *Client) ClearStopped(ctx context.Context, name string, all bool) error {
 	q := url.Values{"all": {strconv.FormatBool(all)}}
 	_, _, err := c.read(ctx, call{method: http.MethodDelete, path: objectPath(name) + "/stopped", query: q})
 	return err
-}
-
-// WatchObject calls each for the history of an object after a position, and for all that follows. The zero
-// position begins with the checkpoint. Like Watch, it always returns an error.
-func (c *Client) WatchObject(ctx context.Context, name string, after api.Position, each func(api.ObjectEvent) error) error {
-	return c.FollowObject(ctx, name, FollowObjectOptions{After: after}, each)
 }
 
 // FollowObjectOptions has the settings of FollowObject.
@@ -125,7 +112,8 @@ type FollowObjectOptions struct {
 	Build string // that of HandOver; it adds the events of api.KindWanted
 }
 
-// FollowObject is WatchObject with options.
+// FollowObject calls each for the history of an object after options.After, and for all that follows. The zero
+// position begins with the checkpoint. Like Watch, it always returns an error.
 func (c *Client) FollowObject(ctx context.Context, name string, options FollowObjectOptions, each func(api.ObjectEvent) error) error {
 	q := url.Values{}
 	if options.After.Lineage != "" {

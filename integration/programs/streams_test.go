@@ -136,7 +136,7 @@ func (n *tally) list(ctx context.Context, c *client.Client) error {
 func (n *tally) watchObject(ctx context.Context, c *client.Client) error {
 	acked := n.number.Load()
 	var applied uint64
-	err := c.WatchObject(ctx, tallyObject, api.Position{}, func(e api.ObjectEvent) error {
+	err := c.FollowObject(ctx, tallyObject, client.FollowObjectOptions{}, func(e api.ObjectEvent) error {
 		switch {
 		case e.Kind == api.KindNoLeader:
 		case e.Kind != api.KindCurrent:

@@ -235,7 +235,7 @@ func (s served) expectFixtureObjects() {
 	errCurrent := errors.New("it has caught up")
 	for _, name := range []string{"snapshot", "sealed", "ring"} {
 		var got []string
-		err := s.WatchObject(s.t.Context(), name, api.Position{}, func(e api.ObjectEvent) error {
+		err := s.FollowObject(s.t.Context(), name, client.FollowObjectOptions{}, func(e api.ObjectEvent) error {
 			if e.Kind == "current" {
 				return errCurrent
 			}

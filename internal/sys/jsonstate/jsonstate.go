@@ -32,8 +32,7 @@ type Codec[State any] struct {
 	maps       [][]member // see isOmittedMap
 	defaults   [][]member // see isOmittedDefault
 	grown      bool
-	hasDecoded bool
-	replaced   []replacedPart // by the first Decode
+	replaced   []replacedPart // of the initial state
 }
 
 // New returns a Codec for a state.
@@ -161,7 +160,7 @@ func marshalEscaped[State any](state State) ([]byte, error) {
 // It decodes in place, because an UnmarshalJSON may note the address of its receiver, as in a back pointer.
 func (c *Codec[State]) Decode(data []byte, state *State, mayDrop bool) error {
 	replaced := c.replaced
-	if !c.hasDecoded {
+	if replaced == nil {
 		replaced = replacedParts(reflect.ValueOf(state).Elem(), "")
 	}
 	old := *state
@@ -170,7 +169,6 @@ func (c *Codec[State]) Decode(data []byte, state *State, mayDrop bool) error {
 		*state = old
 		return err
 	}
-	c.hasDecoded = true
 	c.replaced = replaced
 	return nil
 }
