@@ -94,7 +94,8 @@ func (a *programApp) checkReplay() error {
 	}
 	return fmt.Errorf("after the replay of the commands, %s is not as it was in the last run. Its declaration, its JSON, its initial value or Apply "+
 		"was edited, Apply or a MarshalJSON does not do the same each time, or other code has changed it, which only a cache with `json:\"-\"` may. "+
-		"Nothing is lost: keep the earlier Apply, and add a version with agent.Versions. Or, to accept the new state, delete %s", field, a.outcomeFile)
+		"Nothing is lost: keep the earlier Apply, and add a version with agent.Versions. Or, to accept the new state, "+
+		"as after you have corrected one that could not be stored, delete %s", field, a.outcomeFile)
 }
 
 // isUnsteady reports whether one state has several checksums, as when a MarshalJSON lists a map.

@@ -21,9 +21,11 @@ func replacedParts(v reflect.Value, path string) (parts []replacedPart) {
 		text, _ := marshal(v.Interface())
 		return []replacedPart{{path, v.Interface(), text}}
 	case reflect.Struct:
-		for _, m := range shapeOf(v.Type()).members {
-			if part, err := v.FieldByIndexErr(m.index); err == nil { // err: an embedded pointer is nil
-				parts = append(parts, replacedParts(readable(part), path+m.path)...)
+		for i, f := range shapeOf(v.Type()).fields {
+			// An unexported pointer or slice may lead into the state itself, as the sentinel of a list does.
+			isHiddenPart := f.role == hidden && (f.Type.Kind() == reflect.Map || f.Type.Kind() == reflect.Struct)
+			if f.role == stored || f.role == embedded || isHiddenPart {
+				parts = append(parts, replacedParts(readable(v.Field(i)), path+fieldStep(f.StructField))...)
 			}
 		}
 	}
@@ -35,7 +37,7 @@ func (p replacedPart) check() error {
 	text, _ := marshal(p.value)
 	if f := cmp.Or(findLoss(text, p.text, true), findLoss(p.text, text, true)); f != nil {
 		return fmt.Errorf("state%s was changed in the initial state, which a copy has replaced at the start; "+
-			"reach each map and pointer through the state, and not through another variable or a method value", f.below(p.path).path)
+			"reach it through the state, and not through another variable or a method value, or give the state a clone of it", f.below(p.path).path)
 	}
 	return nil
 }

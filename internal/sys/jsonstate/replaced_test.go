@@ -1,23 +1,33 @@
 package jsonstate
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
 )
 
+// labels keeps its map in an unexported field.
+type labels struct{ all map[string]bool }
+
+func (l labels) MarshalJSON() ([]byte, error) { return json.Marshal(l.all) }
+
+func (l *labels) UnmarshalJSON(data []byte) error { return json.Unmarshal(data, &l.all) }
+
 func TestWriteToAReplacedPartIsRefused(t *testing.T) {
 	type shop struct {
 		Stock  map[string]int
 		Config *struct{ Open bool }
+		Labels labels
 	}
 	for want, write := range map[string]func(held, live *shop){
-		"state.Stock.pear was changed":  func(held, _ *shop) { held.Stock["pear"] = 0 },
-		"state.Stock.apple was changed": func(held, _ *shop) { delete(held.Stock, "apple") },
-		"state.Config.Open was changed": func(held, _ *shop) { held.Config.Open = true },
-		"<nil>":                         func(_, live *shop) { live.Stock["pear"], live.Config.Open = 1, true },
+		"state.Stock.pear was changed":     func(held, _ *shop) { held.Stock["pear"] = 0 },
+		"state.Stock.apple was changed":    func(held, _ *shop) { delete(held.Stock, "apple") },
+		"state.Config.Open was changed":    func(held, _ *shop) { held.Config.Open = true },
+		"state.Labels.all.new was changed": func(held, _ *shop) { held.Labels.all["new"] = true },
+		"<nil>":                            func(_, live *shop) { live.Stock["pear"], live.Config.Open = 1, true },
 	} {
-		held := shop{Stock: map[string]int{"apple": 1}, Config: new(struct{ Open bool })}
+		held := shop{Stock: map[string]int{"apple": 1}, Config: new(struct{ Open bool }), Labels: labels{map[string]bool{}}}
 		live := held
 		c := New(&live)
 		first, _ := c.EncodeFirst(&live)

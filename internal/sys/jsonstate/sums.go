@@ -1,7 +1,6 @@
 package jsonstate
 
 import (
-	"bytes"
 	"encoding/json"
 	"math"
 	"reflect"
@@ -18,7 +17,7 @@ import (
 // With byFields, a struct whose data is all exported counts by its fields, although it has JSON methods. A program
 // can then add a field to it.
 func Sums(state any, byFields bool) map[string]uint64 {
-	s := summer{totals: map[class]*uint64{}, byFields: byFields}
+	s := summer{totals: map[class]*uint64{}, structs: map[structPlace][]*uint64{}, byFields: byFields}
 	v := reflect.ValueOf(state).Elem()
 	s.value(v, s.total(class{"", "state", formOf(v.Type())}), "state", 0)
 	if s.endless {
@@ -33,13 +32,10 @@ func Sums(state any, byFields bool) map[string]uint64 {
 
 // SumOfSnapshot is the checksum of what a program has encoded itself. In JSON, the order of keys does not count.
 func SumOfSnapshot(data []byte) (sum uint64, isJSON bool) {
-	var tree any
-	decoder := json.NewDecoder(bytes.NewReader(data))
-	decoder.UseNumber()
-	if !json.Valid(data) || decoder.Decode(&tree) != nil {
+	if !json.Valid(data) {
 		return hashText(data), false
 	}
-	return (&summer{exact: true}).untyped(tree), true
+	return (&summer{exact: true}).untyped(treeOf(data)), true
 }
 
 // class is a field of a struct. With another form, such as after a change from any to a struct, it is another class.
@@ -178,9 +174,6 @@ func (s *summer) totalsOf(place structPlace) []*uint64 {
 			total = s.total(class{place.name, m.name, formOf(m.field.Type)})
 		}
 		totals = append(totals, total)
-	}
-	if s.structs == nil {
-		s.structs = map[structPlace][]*uint64{}
 	}
 	s.structs[place] = totals
 	return totals
