@@ -25,11 +25,11 @@ func findLoss(text, keptText []byte, grown bool) *fault {
 	return findDropped(treeOf(text), treeOf(keptText), grown)
 }
 
-// treeOf takes valid JSON, and keeps the digits of its numbers.
+// treeOf takes valid JSON or nil, and keeps the digits of its numbers.
 func treeOf(text []byte) (tree any) {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
-	_ = decoder.Decode(&tree) // package json has just read or written the text
+	_ = decoder.Decode(&tree) // only nil fails, and its tree is nil
 	return tree
 }
 
