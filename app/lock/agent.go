@@ -206,3 +206,16 @@ func (a *Agent) propose(ctx context.Context, r record) error {
 	}
 	return nil
 }
+
+// Inherited returns the names of this device's locks that no program has claimed since the agent started. After a
+// power cut, such a lock outlives its program for a while. Sessions are left out.
+func (a *Agent) Inherited() (names []string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, l := range a.state.Locks() {
+		if !IsSession(l.Name) && a.holder.inherited(l) {
+			names = append(names, l.Name)
+		}
+	}
+	return names
+}

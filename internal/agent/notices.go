@@ -41,6 +41,8 @@ func (a *agent) setNotices(ctx context.Context, f health.Facts) {
 func (a *agent) traits(d *device, s api.Status) health.Traits {
 	t := health.Traits{Device: s.Node.ID, Waits: a.locks.Waiting(), Level: lock.KnownLevel(), Programs: a.services.reports()}
 	a.absence.addDoubts(t.Programs)
+	t.Inherited = a.locks.Inherited()
+	t.Behind = s.Node.Behind
 	t.App = a.program.traits()
 	t.Bridge = a.brokers.bridgeSum()
 	t.Reach = d.reach.reach()

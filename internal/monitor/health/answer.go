@@ -104,7 +104,7 @@ func (f *Facts) about() string {
 		return "But neither of the 2 devices may fail."
 	default:
 		if held, _ := f.countLocks(); held > 0 {
-			return fmt.Sprintf("%s on %d devices.", run(held), n)
+			return fmt.Sprintf("%d devices, and %s.", n, run(held))
 		}
 		return fmt.Sprintf("%d devices, and %s leads.", n, Labelled(f.Status).Cluster.LeaderName)
 	}

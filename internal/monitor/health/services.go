@@ -26,7 +26,7 @@ func (f *Facts) ServiceDevices() (devices []service.Device) {
 		t, told := f.traitsOf(m.ID)
 		devices = append(devices, service.Device{
 			ID: m.ID, Name: f.nameOf(m.ID), Alive: m.State == api.MemberAlive, Drained: m.Drained,
-			Told: told, Waits: t.Waits, Reports: t.Programs,
+			Told: told, Waits: t.Waits, Reports: t.Programs, Inherited: t.Inherited, Behind: t.Behind,
 		})
 	}
 	return devices
@@ -138,7 +138,7 @@ func serviceStarting(f *Facts, s service.Status) []found {
 	if f.onTrial(s) {
 		return []found{{text: s.Name + " is starting.", next: showService(s)}}
 	}
-	if !inTransit(s) || f.overdue(s) || (s.Spec == nil && s.Down < settlesFor) || dataOutdated(f, s) != nil {
+	if !inTransit(s) || f.overdue(s) || dataOutdated(f, s) != nil {
 		return nil
 	}
 	if s.Awaited != "" {
@@ -159,6 +159,17 @@ func serviceStarting(f *Facts, s service.Status) []found {
 		return []found{x}
 	}
 	return x.dueTo(onStandbys(s), "wait for a device")
+}
+
+// servicesUnconfirmed covers the moments after a start or an election, in which the status still rests on the
+// stored locks and on earlier reports.
+func servicesUnconfirmed(f *Facts) []found {
+	isUnknown := func(s service.Status) bool { return s.Cause == api.CauseUnclaimed }
+	awaitsReports := len(f.Services) > 0 && !f.AllTold
+	if !f.hasLeader() || (!f.Status.Node.Behind && !awaitsReports && !slices.ContainsFunc(f.Services, isUnknown)) {
+		return nil
+	}
+	return []found{{text: "The devices check which services run.", detail: "This takes some seconds.", next: "edgeraft status"}}
 }
 
 // alone returns a finding about a service that runs, and would not fail over. A cluster of one device

@@ -17,6 +17,10 @@ type Traits struct {
 	// unknown.
 	CardYears float64  `json:"y,omitempty"`
 	Waits     []string `json:"w,omitempty"` // names of the locks for which programs on the device wait
+	// Inherited has the locks of the device that no program has claimed since its agent started. Behind means that
+	// the device cannot know them yet.
+	Inherited []string `json:"u,omitempty"`
+	Behind    bool     `json:"h,omitempty"`
 	Level     int      `json:"l,omitempty"` // of the replicated format (lock.KnownLevel()); 0 stands for 1
 	// Programs has the state of the device's programs, by the name of their lock.
 	Programs map[string]api.ProgramReport `json:"p,omitempty"`

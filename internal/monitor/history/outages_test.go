@@ -179,3 +179,26 @@ func TestALengthIsGivenOnlyIfAllOfItIsKnown(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestProgramThatDoesNotComeBackIsAnEvent(t *testing.T) {
+	boiler := func(state string, permanent bool, standbys ...api.Standby) []service.Status {
+		return []service.Status{{Permanent: permanent, Service: api.Service{Name: "boiler", State: state, Standbys: standbys}}}
+	}
+	for name, c := range map[string]struct {
+		steps  [][]service.Status
+		events int
+	}{
+		"after a power cut":    {[][]service.Status{boiler(api.ServiceUnknown, false), boiler(api.ServiceStopped, false), nil}, 1},
+		"its wrapper has died": {[][]service.Status{boiler(api.ServiceRunning, true), boiler(api.ServiceRunning, false), nil}, 1},
+		"a standby takes over": {[][]service.Status{boiler(api.ServiceUnknown, false), boiler(api.ServiceStopped, false, api.Standby{Ready: true})}, 0},
+		"a job ends":           {[][]service.Status{boiler(api.ServiceRunning, false), nil}, 0},
+	} {
+		var chronicle Chronicle
+		for _, services := range c.steps {
+			chronicle.Observe(Observation{Now: second, Status: status("", 0, 0), Services: services, AllTold: true})
+		}
+		if events := chronicle.Past(second).Events; len(events) != c.events {
+			t.Errorf("%s: %+v", name, events)
+		}
+	}
+}

@@ -82,6 +82,28 @@ func (c *Chronicle) updateServices(o Observation) {
 		}
 	}
 	c.known = known
+	c.noteVanished(o)
+}
+
+// noteVanished adds an event for each program that was to go on, and that no device has any more. A plain lock has
+// no definition, so its row leaves the status without a finding.
+func (c *Chronicle) noteVanished(o Observation) {
+	awaited := map[string]bool{}
+	for _, s := range o.Services {
+		switch {
+		case s.Spec != nil:
+			delete(c.awaited, s.Name)
+		case s.State == api.ServiceStopped && !service.HasStandby(s.Service):
+		case s.Permanent || s.State == api.ServiceUnknown || c.awaited[s.Name]:
+			awaited[s.Name] = true
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.awaited)) {
+		if !awaited[name] {
+			c.add(name+" no longer runs, and no device waits to run it.", o.Now)
+		}
+	}
+	c.awaited = awaited
 }
 
 func (c *Chronicle) isNew(name string) bool {
