@@ -162,7 +162,7 @@ func (a *Agent) Snapshot(ctx context.Context) error { return a.program.Snapshot(
 func (a *Agent) Status(ctx context.Context) (api.Status, error) { return a.program.Status(ctx) }
 
 // OpenPage opens the web page on a TCP port of all devices, and returns its links for this device.
-// Port 0 closes the page.
+// Port 0 closes the page, and ends its links. The page shows no keys until `edgeraft web --show` names them.
 func (a *Agent) OpenPage(ctx context.Context, port int) (api.Page, error) {
 	return a.program.OpenPage(ctx, port)
 }

@@ -120,15 +120,6 @@ func (s *Server) recoverCluster(ctx context.Context, _ *request, body api.Recove
 	return s.Node.Recover(ctx, body)
 }
 
-// openPage opens the status page at a port, or closes it.
-func (s *Server) openPage(ctx context.Context, req *request) (any, error) {
-	port, given := req.uint("port")
-	if !given || port > 65535 {
-		return nil, badRequest("port=%s: give a TCP port, or 0 to close the page", req.query["port"])
-	}
-	return s.Node.OpenPage(ctx, int(port))
-}
-
 // nodeID checks a member's ID from a caller.
 func nodeID(text string) (raft.NodeID, error) {
 	id := raft.NodeID(text)

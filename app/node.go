@@ -65,6 +65,6 @@ type Node interface {
 	// Probe sends UDP packets to each other member and waits for the answers. The result is
 	// empty if the agent does not use UDP, and never nil.
 	Probe(ctx context.Context) ([]api.Probe, error)
-	// OpenPage opens the status page on a TCP port of all devices. Port 0 closes the page.
-	OpenPage(ctx context.Context, port int) (api.Page, error)
+	// ChangePage opens, changes or closes the status page on all devices.
+	ChangePage(ctx context.Context, change api.PageChange) (api.Page, error)
 }

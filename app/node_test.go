@@ -177,8 +177,8 @@ func (n *instantNode) Recover(ctx context.Context, r api.RecoverRequest) (api.Re
 	return api.Recovered{Was: r.ClusterID}, n.failure(ctx)
 }
 
-func (n *instantNode) OpenPage(ctx context.Context, port int) (api.Page, error) {
-	return api.Page{Port: port}, n.failure(ctx)
+func (n *instantNode) ChangePage(ctx context.Context, change api.PageChange) (api.Page, error) {
+	return api.Page{Port: change.Port}, n.failure(ctx)
 }
 
 // panicSpotter fails the test when net/http logs a recovered panic.

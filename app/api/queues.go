@@ -1,5 +1,10 @@
 package api
 
+import (
+	"strconv"
+	"strings"
+)
+
 // Codes of errors of queues.
 const (
 	CodeQueueFull = "queue_full" // 507: the job was not stored, or a subscription has no room for the command
@@ -80,6 +85,22 @@ type Job struct {
 	RunningMS int64 `json:"running_ms,omitempty"` // since its worker got it
 	DueInMS   int64 `json:"due_in_ms,omitempty"`  // until a scheduled or paused job may begin
 	WithinMS  int64 `json:"within_ms,omitempty"`  // the age at which it is set aside
+}
+
+// exitCodeError begins the Error of a job whose command has failed. Jobs are stored with it, so it never changes.
+const exitCodeError = "exit code "
+
+// ExitCodeError returns the Error of a job whose command has ended with this exit code.
+func ExitCodeError(code int) string { return exitCodeError + strconv.Itoa(code) }
+
+// ExitCodeOf returns the exit code that an Error ends with, or 0 if the job has failed for another reason.
+func ExitCodeOf(jobError string) int {
+	_, number, _ := strings.Cut(jobError, exitCodeError)
+	code, err := strconv.ParseUint(number, 10, 8)
+	if err != nil {
+		return 0
+	}
+	return int(code)
 }
 
 // Jobs is the answer of GET /v1/queues/NAME, and of a take with ?batch=.

@@ -118,10 +118,19 @@ func (c *Client) UseInvitation(ctx context.Context, key string) error {
 	return err
 }
 
-// OpenPage opens the status page on a TCP port of all devices, and returns its addresses on this
-// device. Port 0 closes the page.
-func (c *Client) OpenPage(ctx context.Context, port int) (api.Page, error) {
-	return ask[api.Page](ctx, c, call{method: http.MethodPost, path: "/v1/web", query: url.Values{"port": {strconv.Itoa(port)}}})
+// ChangePage opens, changes or closes the status page on all devices, and returns its addresses on this device.
+func (c *Client) ChangePage(ctx context.Context, change api.PageChange) (api.Page, error) {
+	query := url.Values{}
+	switch {
+	case change.Close:
+		query.Set("port", "0")
+	case change.Port != 0:
+		query.Set("port", strconv.Itoa(change.Port))
+	}
+	if change.Show != "" {
+		query.Set("show", change.Show)
+	}
+	return ask[api.Page](ctx, c, call{method: http.MethodPost, path: "/v1/web", query: query})
 }
 
 // Healthy returns nil if the agent is healthy (GET /healthz).

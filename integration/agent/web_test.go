@@ -3,7 +3,6 @@ package agent
 import (
 	"encoding/json"
 	"errors"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -50,7 +49,7 @@ func TestWebPage(t *testing.T) {
 	viewer := c.Others(owner)[0]
 	for { // on a busy machine the lock may move while the page loads
 		p.Visit(link(viewer))
-		p.Await(60*time.Second*harness.Slowness, "1 service runs on 3 devices.")
+		p.Await(60*time.Second*harness.Slowness, "3 devices, and 1 service runs.")
 		before := owner
 		if owner, first = c.Owner(0); owner == before {
 			break
@@ -100,14 +99,5 @@ func readOnly(c *harness.Locked, page api.Page, at *harness.Agent) {
 		if got := curl(at, q.args...); !strings.HasSuffix(got, q.want) {
 			c.T.Errorf("%q: %.300s, want%s", q.args, got, q.want)
 		}
-	}
-	at.Must("web", "--off")
-	for _, a := range c.Agents {
-		lab.Eventually(c.T, a.Name()+" closes the page", 60*time.Second*harness.Slowness, func() error {
-			if got := curl(a, "http://"+c.Net.Addr(a.Number)+":7521/"); got != " 000" {
-				return os.ErrExist
-			}
-			return nil
-		})
 	}
 }

@@ -1,133 +1,148 @@
 package agent
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
-	"net/netip"
-	"slices"
-	"strconv"
-	"time"
+	"io/fs"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
-	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/monitor/web"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
+	"github.com/edgeraft/edgeraft/raft"
 )
 
-// pageKey is the key with the TCP port of the web page on all devices. Without the key the page is
-// closed.
-const pageKey = "edgeraft/web"
+const (
+	// pageKey carries the web.Settings to all devices, also to those that are off now.
+	pageKey = "edgeraft/web"
+	// pageFile keeps them on one device, through a time without a quorum and through the restore of a backup.
+	pageFile = "page.json"
+	// maxPageFileBytes has room for the longest prefixes, and for closings on thousands of devices.
+	maxPageFileBytes = 256 << 10
+	// topicPage is the call with which two devices merge their web.Settings.
+	topicPage = "page"
+)
 
-// changeKeyTimeout limits the write of a key of the agent. Without a majority it fails. The page is
-// needed most in that case, so it opens on this device alone.
-const changeKeyTimeout = 3 * time.Second
+// pageTask keeps the web page, its key and its file in line with all web.Settings of which this device has heard.
+type pageTask struct {
+	agent     *agent
+	changed   wakeup.Signal
+	hasLeader atomic.Bool
+	present   atomic.Pointer[web.Settings] // is in force; replaced under mu
 
-// pagePort returns the TCP port of the web page, or 0 if the page is closed.
-func (a *agent) pagePort() int {
-	if port := a.webPort.Load(); port != 0 {
-		return int(port)
-	}
-	value, _, ok := a.store.Get(pageKey)
-	port, err := strconv.ParseUint(string(value), 10, 16)
-	if !ok || err != nil {
-		return 0
-	}
-	return int(port)
+	mu      sync.Mutex // held while the settings change and the page follows them
+	cluster string
+	own     []byte // the newest encoded settings that are not initial; they may be of another cluster
+
+	saving sync.Mutex // held while the file is written, which a stuck disk must not let delay a closing; taken before mu
+	saved  []byte
 }
 
-// OpenPage implements app.Node.
-func (a *agent) OpenPage(ctx context.Context, port int) (api.Page, error) {
-	page := api.Page{Port: port, Links: []string{}}
-	if err := a.web.CheckPort(port); err != nil { // before all devices leave their present port
-		return page, err
+func newPageTask(a *agent, cluster raft.ClusterID) *pageTask {
+	t := &pageTask{agent: a, changed: wakeup.New()}
+	if !cluster.IsZero() {
+		t.cluster = cluster.String()
 	}
-	a.webPort.Store(0)
-	if port != a.pagePort() {
-		if err := a.storePagePort(ctx, port); err != nil {
-			if port == 0 || ctx.Err() != nil {
-				return page, err
-			}
-			a.webPort.Store(int64(port))
-			page.Alone = err.Error()
+	t.present.Store(&web.Settings{})
+	var err error
+	if t.saved, err = smallfile.Read(t.path(), maxPageFileBytes); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		a.log.Warn("the web page follows only the settings that the cluster has stored", "error", err)
+	}
+	t.own = t.saved
+	return t
+}
+
+func (t *pageTask) path() string { return filepath.Join(t.agent.cfg.DataDir, pageFile) }
+
+// update takes the cluster from a status.
+func (t *pageTask) update(s api.Status) {
+	t.hasLeader.Store(s.Cluster.Leader != "")
+	if s.Cluster.ID != "" {
+		t.mu.Lock()
+		t.cluster = s.Cluster.ID
+		t.mu.Unlock()
+	}
+	t.changed.Wake()
+}
+
+// run ignores errors, because the healthTask wakes it again within seconds, and Listen logs its own.
+func (t *pageTask) run(ctx context.Context) error {
+	for {
+		select {
+		case <-t.changed:
+		case <-ctx.Done():
+			return nil
+		}
+		_ = t.learn(nil)
+		_ = t.save()
+		if t.hasLeader.Load() {
+			_ = t.publish(ctx)
 		}
 	}
-	if err := a.showPage(); err != nil || port == 0 {
-		return page, err
-	}
-	page.Token, _ = a.Token()
-	addresses := a.platform.Addresses(a.cfg.UDP.Interfaces)
-	if len(addresses) == 0 {
-		addresses = []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1})}
-	}
-	for _, ip := range addresses {
-		link := "http://" + netip.AddrPortFrom(ip, uint16(port)).String() + "/"
-		if page.Token != "" {
-			link += "#" + page.Token
-		}
-		page.Links = append(page.Links, link)
-	}
-	return page, nil
 }
 
-// showPage opens the web page at its present port, or closes it. Both healthTask and OpenPage call it. Without
-// the lock, one of them could close the page that the other has just opened.
-func (a *agent) showPage() error {
-	a.showing.Lock()
-	defer a.showing.Unlock()
-	return a.web.Listen(a.pagePort())
-}
-
-func (a *agent) storePagePort(ctx context.Context, port int) error {
-	command, err := kv.Put(pageKey, []byte(strconv.Itoa(port)), nil)
-	if port == 0 {
-		command, err = kv.Delete(pageKey, nil)
-	}
-	return a.changeKey(ctx, command, err)
-}
-
-// changeKey commits a command of package kv on one of the agent's own keys. err is the error of the
-// command's constructor.
-func (a *agent) changeKey(ctx context.Context, command []byte, err error) error {
-	if err == nil {
-		command, err = envelope.Command("", 0, command)
-	}
+// change puts into force what next makes of the merged settings of this device and of the key.
+func (t *pageTask) change(next func(web.Settings) (web.Settings, error)) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	inKey, _, _ := t.agent.store.Get(pageKey)
+	s, err := next(web.DecodeSettings(t.own, t.cluster).Merge(web.DecodeSettings(inKey, t.cluster)))
 	if err != nil {
-		return fmt.Errorf("change a key of the agent: %w", err)
+		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, changeKeyTimeout)
-	defer cancel()
-	_, err = a.Propose(ctx, command)
-	return err
+	if !s.IsInitial() {
+		t.own = s.Encode()
+	}
+	t.present.Store(&s)
+	return t.agent.web.Listen(s.ListensAt())
 }
 
-// Token implements web.Source. The token in a link becomes invalid when the invitation is replaced.
-func (a *agent) Token() (token string, needed bool) {
-	d := a.current()
-	if d == nil {
-		return "", a.invited()
-	}
-	key, _ := d.trust.Invitation()
-	return key.ReadToken(a.cfg.Cluster), true
+// learn merges the encoded settings of another device.
+func (t *pageTask) learn(text []byte) error {
+	return t.change(func(s web.Settings) (web.Settings, error) { return s.Merge(web.DecodeSettings(text, s.Cluster)), nil })
 }
 
-// Changed implements web.Source.
-func (a *agent) Changed() <-chan struct{} { return a.events.Changed() }
+// save writes the file, unless that is up to date.
+func (t *pageTask) save() error {
+	t.saving.Lock()
+	defer t.saving.Unlock()
+	t.mu.Lock()
+	own := t.own
+	t.mu.Unlock()
+	if bytes.Equal(own, t.saved) {
+		return nil
+	}
+	if err := smallfile.Replace(t.path(), own); err != nil {
+		return fmt.Errorf("store the settings of the web page: %w", err)
+	}
+	t.saved = own
+	return nil
+}
 
-// Facts implements web.Source.
-func (a *agent) Facts(ctx context.Context) (web.Facts, error) {
-	status, err := a.Status(ctx)
-	if err != nil {
-		return web.Facts{}, err
+// publish writes the key, unless that is up to date. If two devices write at once, they merge and write again.
+func (t *pageTask) publish(ctx context.Context) error {
+	s := t.present.Load()
+	inKey, _, _ := t.agent.store.Get(pageKey)
+	stored := web.DecodeSettings(inKey, s.Cluster)
+	merged := s.Merge(stored).Encode()
+	if s.IsInitial() || bytes.Equal(merged, inKey) {
+		return nil
 	}
-	f := web.Facts{
-		Now: time.Now(), Cluster: a.ClusterTime(), Status: health.Labelled(status), Past: a.history.Past(a.history.now()),
-		Measured: web.Measured{Measured: a.history.Measured()}, Applied: uint64(a.store.Applied()),
+	command, err := kv.Put(pageKey, merged, nil)
+	return t.agent.changeKey(ctx, command, err)
+}
+
+// serve answers the call of a device on which a command was typed. The answer confirms that the change is in force here.
+func (t *pageTask) serve(_ context.Context, _ raft.NodeID, request []byte) ([]byte, error) {
+	t.changed.Wake()
+	if err := errors.Join(t.learn(request), t.save()); err != nil {
+		return nil, err
 	}
-	f.Measured.Card = a.db.Stats().Days
-	slices.Reverse(f.Measured.Card)
-	if forecast := status.Storage.Forecast; forecast != nil {
-		f.Measured.CardYears = forecast.Years
-	}
-	return f, nil
+	return t.present.Load().Encode(), nil
 }

@@ -231,10 +231,10 @@ func (p *Program) Snapshot(ctx context.Context) error {
 	return p.withDevice(ctx, func(_ *running, d *device) error { return d.server.Snapshot(ctx) })
 }
 
-// OpenPage opens the web page on all devices, as app.Node does.
+// OpenPage opens the web page on all devices. Port 0 closes it.
 func (p *Program) OpenPage(ctx context.Context, port int) (page api.Page, err error) {
 	err = p.withCluster(ctx, func(r *running, _ *device) error {
-		page, err = r.OpenPage(ctx, port)
+		page, err = r.ChangePage(ctx, api.PageChange{Close: port == 0, Port: port})
 		return err
 	})
 	return page, err

@@ -131,9 +131,9 @@ type KeyID [4]byte
 func (id KeyID) String() string { return hex.EncodeToString(id[:]) }
 
 // ReadToken returns the token that lets people read the web page of the cluster with this
-// name. All devices compute the same token. The key cannot be computed from it.
-func (k Key) ReadToken(cluster string) string {
-	b, err := hkdf.Key(sha256.New, k.bytes[:], []byte(cluster), "edgeraft read token 1", 15)
+// name in one epoch. All devices compute the same token. The key cannot be computed from it.
+func (k Key) ReadToken(cluster, epoch string) string {
+	b, err := hkdf.Key(sha256.New, k.bytes[:], []byte(cluster), "edgeraft read token 1"+epoch, 15)
 	if err != nil {
 		panic("seal: HKDF of 15 bytes: " + err.Error()) // it fails for lengths only
 	}

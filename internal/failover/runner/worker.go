@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/client/held"
 	"github.com/edgeraft/edgeraft/internal/sys/proctree"
@@ -94,7 +95,7 @@ func (w Worker) result(exit Exit, stopped error, isWorkerEnding bool) error {
 	case stopped != nil:
 		return errors.New("stopped; the job is not done")
 	case exit.Code != 0:
-		return fmt.Errorf("exit code %d", exit.Code)
+		return errors.New(api.ExitCodeError(exit.Code))
 	case exit.GotSIGTERM && isWorkerEnding: // At other times the signal may be the command's own "kill 0".
 		return errors.New("the command got SIGTERM together with its worker, so the job is not done; in a systemd unit, set KillMode=mixed")
 	}

@@ -26,6 +26,7 @@ func badNight() *testCluster {
 		h.Status.Queues = append(h.Status.Queues, api.Queue{Name: fmt.Sprint("camera-", i), Waiting: 12, Running: 1, Failed: 2, Workers: 1, OldestMS: 300_000})
 	}
 	h.Status.Queues[7].Name = "photos<b>"
+	h.FailedJobs = map[string][]FailedJob{"camera-0": {{ID: 1<<60 + 1, ExitCode: 3}, {ID: 18}}, "camera-1": {{ID: 20, ExitCode: 127}}}
 	h.Status.Outbox.Queues = []api.OutboxQueue{{Name: "readings", Jobs: 40}}
 	h.health.Reports = []health.Report{{Device: "attic", Code: "storage_kept", Text: "The storage of attic was damaged, and has healed."}}
 	return h
@@ -50,6 +51,7 @@ func checkBadNight(t *testing.T, p *browser.Page) {
 		`[...document.querySelectorAll('#services .out')].every(mark => mark.offsetWidth >= 4)`,
 		`document.querySelector('#services li .idle').textContent === 'stopped'`,
 		`/photos<b>\s+12 waiting, 1 running, 2 failed, 1 worker, oldest 5 min[^]*readings\s+40 in the outbox/.test($('queues').innerText)`,
+		`/Job 1152921504606846977 failed with exit code 3.\s+Job 18 failed without an exit code.[^]*127.\s+1 more failed/.test($('queues').innerText)`,
 		`getSelection().selectAllChildren($('find').querySelector('code')), getSelection() + '' === data.findings[0].next`,
 		`/camera-1/.test($('rest').innerText) && /problems below/.test($('find').innerText)`,
 		`/has healed/.test($('past').innerText) && !/has healed/.test($('rest').innerText)`,

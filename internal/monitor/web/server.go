@@ -1,9 +1,9 @@
 // Package web serves the read-only status page of the cluster. One token opens the page and the
-// metrics on every device.
+// metrics on every device. It travels without encryption, so it reads only the keys that a person has chosen.
 //
 // The page shows the answer and the findings of the status, and adds no judgement of its own. A
 // request for a view waits for a change, so an open page costs one small request in four seconds.
-// The port of the page is a replicated key, so one command opens the page on all devices.
+// All devices merge their Settings, so one command opens or closes the page everywhere.
 package web
 
 import (
@@ -42,12 +42,23 @@ const (
 	// viewTimeout limits the wait of a request for a new view. The page reports a device as lost
 	// if there is no answer after a slightly longer time (LOST in page.html).
 	viewTimeout = 4 * time.Second
-
-	viewPath = "/v1/view"
+	// farewellTimeout is the time in which open pages learn that the page is closed.
+	farewellTimeout = 500 * time.Millisecond
 )
 
-// readPaths are the calls of the socket that the token allows. They change nothing.
-var readPaths = map[string]bool{"/metrics": true, "/healthz": true, "/readyz": true, "/v1/status": true, "/v1/kv": true}
+// errClosed ends the requests at a port that a person has closed.
+var errClosed = errors.New("the web page is closed")
+
+// routes has all that the token allows. Nothing in it changes the cluster.
+var routes = map[string]func(*Server, http.ResponseWriter, *http.Request){
+	"/v1/view":   (*Server).serveView,
+	"/v1/values": (*Server).serveValues,
+	"/v1/status": (*Server).serveStatus,
+	"/v1/kv":     (*Server).serveShownKeys,
+	"/metrics":   (*Server).serveAsSocket,
+	"/healthz":   (*Server).serveAsSocket,
+	"/readyz":    (*Server).serveAsSocket,
+}
 
 //go:embed page.html
 var page string
@@ -70,25 +81,37 @@ type Source interface {
 	// Token returns the valid token, or "" while the device starts. needed is false while the device
 	// has no cluster key, because there is nothing to protect yet.
 	Token() (token string, needed bool)
+	Keys() Keys
+	// Confirm returns nil if the keys have all changes that were committed before the call.
+	Confirm(ctx context.Context) error
+}
+
+// Calls are the calls of the socket. app.Server implements them.
+type Calls interface {
+	http.Handler
+	ServeReader(w http.ResponseWriter, r *http.Request, prefixes []string)
 }
 
 // Server serves the page. It is safe for concurrent use.
 type Server struct {
 	source Source
-	calls  http.Handler // the calls of the socket
+	calls  Calls
 	log    *slog.Logger
 
 	mu     sync.Mutex
 	port   int
 	server *http.Server
-	failed string // the last logged error of Listen
+	end    context.CancelCauseFunc // of the requests to server
+	failed string                  // the last logged error of Listen
 
 	viewMu sync.Mutex
 	viewer viewer
+
+	searching sync.Mutex // lets the searches of all readers use at most one core
 }
 
-// New returns a Server that does not listen yet. calls handles the calls of the socket.
-func New(source Source, calls http.Handler, log *slog.Logger) *Server {
+// New returns a Server that does not listen yet.
+func New(source Source, calls Calls, log *slog.Logger) *Server {
 	return &Server{source: source, calls: calls, log: log}
 }
 
@@ -101,8 +124,7 @@ func (s *Server) Listen(port int) error {
 		return nil
 	}
 	if s.server != nil {
-		_ = s.server.Close() // browsers repeat their requests
-		s.server, s.port = nil, 0
+		s.stop(errClosed)
 		s.log.Info("the web page is closed")
 	}
 	if port == 0 {
@@ -116,9 +138,13 @@ func (s *Server) Listen(port int) error {
 		}
 		return err
 	}
-	s.port, s.failed = port, ""
+	s.port = port
+	s.failed = ""
+	requests, end := context.WithCancelCause(context.Background())
+	s.end = end
 	s.server = &http.Server{
-		Handler: s, ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout, WriteTimeout: writeTimeout, MaxHeaderBytes: maxHeaderBytes,
+		BaseContext: func(net.Listener) context.Context { return requests },
+		Handler:     s, ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout, WriteTimeout: writeTimeout, MaxHeaderBytes: maxHeaderBytes,
 		ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
 	}
 	s.log.Info("the web page is open for the local network", "port", port)
@@ -128,6 +154,26 @@ func (s *Server) Listen(port int) error {
 		}
 	}(s.server)
 	return nil
+}
+
+// Stop ends the page with its agent. Open pages keep asking, because the agent may start again.
+func (s *Server) Stop() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.server != nil {
+		s.stop(nil)
+	}
+}
+
+// stop frees the port. The waiting requests end with this cause.
+func (s *Server) stop(cause error) {
+	s.end(cause)
+	ctx, cancel := context.WithTimeout(context.Background(), farewellTimeout)
+	defer cancel()
+	_ = s.server.Shutdown(ctx) // Close ends the connections that are left.
+	_ = s.server.Close()
+	s.server = nil
+	s.port = 0
 }
 
 // CheckPort returns the error that Listen would have, and leaves the page where it is.
@@ -164,6 +210,7 @@ func (s *Server) serveRequest(w http.ResponseWriter, r *http.Request) {
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cache-Control", "no-store")
+	token, needed := s.source.Token()
 	switch path := r.URL.EscapedPath(); {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		h.Set("Allow", "GET, HEAD")
@@ -171,25 +218,38 @@ func (s *Server) serveRequest(w http.ResponseWriter, r *http.Request) {
 	case path == "/":
 		h.Set("Content-Type", "text/html; charset=utf-8")
 		_, _ = w.Write([]byte(page))
-	case path != viewPath && !readPaths[path]:
+	case routes[path] == nil:
 		refuse(w, http.StatusNotFound, api.CodeNotFound, "There is nothing at "+path+".")
 	case app.CheckSite(r) != nil:
 		refuse(w, http.StatusForbidden, api.CodeForbidden, "Open this page by the IP address of the device. `edgeraft web` prints it.")
-	case !s.allows(r):
+	case needed && token == "":
+		refuse(w, http.StatusServiceUnavailable, api.CodeInternal, "The agent is starting.")
+	case needed && !hasToken(r, token):
 		h.Set("WWW-Authenticate", "Bearer")
-		refuse(w, http.StatusUnauthorized, api.CodeForbidden, "The link lacks its token, or the key of the cluster has changed.")
-	case path == viewPath:
-		s.serveView(w, r)
+		refuse(w, http.StatusUnauthorized, api.CodeForbidden, "The link lacks its token, or it has ended.")
 	default:
-		s.calls.ServeHTTP(w, r)
+		routes[path](s, w, r)
 	}
 }
 
-// allows reports whether the request has a valid token, or needs none.
-func (s *Server) allows(r *http.Request) bool {
-	token, needed := s.source.Token()
+func (s *Server) serveAsSocket(w http.ResponseWriter, r *http.Request) { s.calls.ServeHTTP(w, r) }
+
+func (s *Server) serveShownKeys(w http.ResponseWriter, r *http.Request) {
+	s.calls.ServeReader(w, r, s.source.Keys().Shown)
+}
+
+func (s *Server) serveStatus(w http.ResponseWriter, r *http.Request) {
+	f, err := s.source.Facts(r.Context())
+	if err != nil {
+		refuseUnanswered(w, r, err)
+		return
+	}
+	writeJSON(w, http.StatusOK, f.Status)
+}
+
+func hasToken(r *http.Request, token string) bool {
 	given := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
-	return !needed || token != "" && subtle.ConstantTimeCompare([]byte(given), []byte(token)) == 1
+	return subtle.ConstantTimeCompare([]byte(given), []byte(token)) == 1
 }
 
 // update is the answer to a request for a view.
@@ -197,8 +257,6 @@ type update struct {
 	Time int64  `json:"time"`           // milliseconds since 1970 by the clock of this device
 	Seen string `json:"seen"`           // the checksum of the view; the page sends it with its next request
 	View *View  `json:"view,omitempty"` // absent if the page already has it
-	// Applied changes with the keys and values.
-	Applied uint64 `json:"applied"`
 }
 
 // serveView answers as soon as the view differs from the one that the page has, or after
@@ -210,14 +268,14 @@ func (s *Server) serveView(w http.ResponseWriter, r *http.Request) {
 		changed := s.source.Changed()
 		f, err := s.source.Facts(r.Context())
 		if err != nil {
-			refuse(w, http.StatusServiceUnavailable, api.CodeInternal, "The agent could not read its status: "+err.Error())
+			refuseUnanswered(w, r, err)
 			return
 		}
 		s.viewMu.Lock()
 		view := s.viewer.view(f)
 		s.viewMu.Unlock()
 		data, _ := json.Marshal(view) // never fails for texts and numbers
-		u := update{Time: f.Now.UnixMilli(), Applied: f.Applied, Seen: fmt.Sprintf("%08x", crc32.ChecksumIEEE(data))}
+		u := update{Time: f.Now.UnixMilli(), Seen: fmt.Sprintf("%08x", crc32.ChecksumIEEE(data))}
 		if u.Seen != r.URL.Query().Get("seen") {
 			u.View = &view
 		}
@@ -230,9 +288,19 @@ func (s *Server) serveView(w http.ResponseWriter, r *http.Request) {
 		case <-timeout.C:
 			expired = true
 		case <-r.Context().Done():
+			refuseUnanswered(w, r, r.Context().Err())
 			return
 		}
 	}
+}
+
+// refuseUnanswered tells an open page whether a person has closed it, which a closed port cannot.
+func refuseUnanswered(w http.ResponseWriter, r *http.Request, err error) {
+	if errors.Is(context.Cause(r.Context()), errClosed) {
+		refuse(w, http.StatusGone, api.CodeForbidden, "The page was closed at this address.")
+		return
+	}
+	refuse(w, http.StatusServiceUnavailable, api.CodeInternal, "The agent could not read its status: "+err.Error())
 }
 
 func refuse(w http.ResponseWriter, status int, code, message string) {

@@ -1,11 +1,11 @@
 package web
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http"
 	"net/http/httptest"
 	"net/netip"
 	"strings"
@@ -16,13 +16,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
-
-func newTestServer(t *testing.T) (*testSource, *Server) {
-	t.Helper()
-	source := &testSource{changed: make(chan struct{}), token: "secret"}
-	source.set(three())
-	return source, New(source, http.HandlerFunc(socketCalls), slog.New(slog.DiscardHandler))
-}
 
 // request sends a request to s. Each header is written "Name: value".
 func request(s *Server, method, path string, headers ...string) *httptest.ResponseRecorder {
@@ -56,6 +49,7 @@ func TestAccess(t *testing.T) {
 		{"GET", "/metrics", []string{token, "Host: attic.local:7521"}, 200},
 		{"GET", "/metrics", nil, 401},
 		{"GET", "/v1/view", nil, 401},
+		{"GET", "/v1/values", nil, 401},
 		{"GET", "/v1/status", []string{"Authorization: Bearer "}, 401},
 		{"GET", "/v1/kv", []string{"Authorization: Bearer secrets"}, 401},
 		{"GET", "/v1/view", []string{token, "Sec-Fetch-Site: cross-site"}, 403},
@@ -77,8 +71,11 @@ func TestAccess(t *testing.T) {
 			t.Errorf("%s %s: the policy is %q", c.method, c.path, policy)
 		}
 	}
+	if w := request(s, "GET", "/v1/kv", token); w.Body.String() != "house/ zigbee2mqtt/" {
+		t.Errorf("the token lists keys with: %s", w.Body)
+	}
 	source.token = "" // the device starts
-	if w := request(s, "GET", "/v1/view"); w.Code != 401 {
+	if w := request(s, "GET", "/v1/view"); w.Code != 503 {
 		t.Errorf("while the device has a key and no token yet: %d", w.Code)
 	}
 	source.keyless = true
@@ -212,5 +209,22 @@ func TestViewBeginsWithChangedSettings(t *testing.T) {
 	}
 	if got := (&viewer{}).view(f).Findings; len(got) != 2 || got[0].Next != "restart" || got[0].Place != placeTop {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestWaitingRequestLearnsThatThePageIsClosed(t *testing.T) {
+	_, s := newTestServer(t)
+	var first update
+	if err := json.Unmarshal(request(s, "GET", "/v1/view", "Authorization: Bearer secret").Body.Bytes(), &first); err != nil {
+		t.Fatal(err)
+	}
+	for cause, want := range map[error]int{errClosed: 410, nil: 503} {
+		ctx, end := context.WithCancelCause(t.Context())
+		end(cause)
+		w := httptest.NewRecorder()
+		s.serveView(w, httptest.NewRequestWithContext(ctx, "GET", "/v1/view?seen="+first.Seen, nil))
+		if w.Code != want {
+			t.Errorf("%v: %d, want %d", cause, w.Code, want)
+		}
 	}
 }

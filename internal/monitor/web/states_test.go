@@ -1,16 +1,12 @@
 package web
 
 import (
-	"context"
 	"flag"
 	"fmt"
-	"log/slog"
-	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -87,57 +83,18 @@ func states() map[string]state {
 	}
 }
 
-// testSource is a Source with the facts of a testCluster.
-type testSource struct {
-	mu      sync.Mutex
-	cluster *testCluster
-	changed chan struct{}
-	token   string
-	keyless bool
-}
-
-func (f *testSource) set(h *testCluster) {
-	h.assess()
-	h.mesh()
-	h.health.Now, h.health.Status, h.health.AllTold = testTime, h.Status, true
-	h.Status.Findings, h.Status.Answer = health.Judge(&h.health)
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.cluster = h
-	close(f.changed)
-	f.changed = make(chan struct{})
-}
-
-func (f *testSource) Facts(context.Context) (Facts, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.cluster.Facts, nil
-}
-
-func (f *testSource) Changed() <-chan struct{} {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.changed
-}
-
-func (f *testSource) Token() (string, bool) { return f.token, !f.keyless }
-
-// socketCalls answers every call like GET /v1/kv of the socket.
-func socketCalls(w http.ResponseWriter, _ *http.Request) {
-	fmt.Fprint(w, `{"applied":7,"items":[{"key":"greenhouse/temperature","value":"17.5","index":3},{"key":"heating/plan","value":"{\"mon\":[[\"06:00\",21],[\"22:00\",17]],\"sat\":[[\"08:00\",21],[\"23:00\",17]]}","index":4},{"key":"key","value_base64":"/w==","index":5},{"key":"lamp/hall","value":"off","index":7}]}`)
-}
-
 // The page shows every state without errors and without horizontal scrolling, at all widths and in
 // light and dark colours.
 func TestStates(t *testing.T) {
-	source := &testSource{changed: make(chan struct{}), token: "secret"}
+	source, handler := newTestServer(t)
 	source.set(newTestCluster("attic"))
-	server := httptest.NewServer(New(source, http.HandlerFunc(socketCalls), slog.New(slog.DiscardHandler)))
+	server := httptest.NewServer(handler)
 	defer server.Close()
 	p := browser.Open(t)
 	p.Look(1440, false)
 	p.Visit(server.URL + "/#secret")
 	p.Await(testTimeout, "This is the only device.")
+	p.Await(testTimeout, longKey)
 	check := func(name, answer string) {
 		t.Helper()
 		p.Await(testTimeout, answer)

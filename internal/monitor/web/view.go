@@ -32,9 +32,21 @@ type View struct {
 	Reason  string   `json:"reason,omitempty"` // the line below the verdict
 	Outages []Outage `json:"outages"`          // the newest first
 	// Leaderless means that no standby can take over, whatever its state.
-	Leaderless bool              `json:"leaderless,omitempty"`
-	Queues     []api.Queue       `json:"queues,omitempty"`
-	Outbox     []api.OutboxQueue `json:"outbox,omitempty"`
+	Leaderless bool `json:"leaderless,omitempty"`
+	// Old means that this device may lack changes of the shared state.
+	Old        bool                   `json:"old,omitempty"`
+	FailedJobs map[string][]FailedJob `json:"failed_jobs,omitempty"` // by the name of the queue
+	Queues     []api.Queue            `json:"queues,omitempty"`
+	Outbox     []api.OutboxQueue      `json:"outbox,omitempty"`
+}
+
+// MaxFailedJobs is the number of failed jobs that the page lists for one queue.
+const MaxFailedJobs = 5
+
+// FailedJob is a job that its queue has set aside.
+type FailedJob struct {
+	ID       uint64 `json:"id,string"`           // a number of JavaScript has only 53 bits
+	ExitCode int    `json:"exit_code,omitempty"` // 0 if it has failed in another way
 }
 
 // Outage is an api.Outage with the times of a View.
@@ -115,13 +127,12 @@ type Measured struct {
 
 // Facts are the input for a View.
 type Facts struct {
-	Now      time.Time
-	Cluster  raft.Time // the cluster time at Now
-	Status   api.Status
-	Past     history.Past
-	Measured Measured
-	// Applied is the index of the last applied entry. It changes with the keys and values.
-	Applied uint64
+	Now        time.Time
+	Cluster    raft.Time  // the cluster time at Now
+	Status     api.Status // from health.PublicStatus
+	Past       history.Past
+	Measured   Measured
+	FailedJobs map[string][]FailedJob // by the name of the queue
 }
 
 // viewer creates views. Two views are equal unless the state of the cluster has changed.
@@ -148,7 +159,8 @@ func steady(last, ms int64) int64 {
 
 // view returns the view for f.
 func (v *viewer) view(f Facts) View {
-	s, since := f.Status, map[string]int64{}
+	s := health.Labelled(f.Status)
+	since := map[string]int64{}
 	f.Past.Now = cmp.Or(f.Past.Now, f.Cluster)
 	v.offset = steady(v.offset, f.Now.UnixMilli()-int64(f.Past.Now))
 	v.created = steady(v.created, f.Now.UnixMilli()-int64(f.Cluster))
@@ -169,8 +181,8 @@ func (v *viewer) view(f Facts) View {
 	out := View{
 		Version: s.Version, Cluster: s.Cluster.Name, Node: s.Node.Name, Answer: s.Answer, Findings: findings(layout),
 		Members: []Member{}, Locks: []Lock{}, Events: []Event{}, Created: v.created, Known: wallTime(f.Past.Since),
-		Leaderless: s.Cluster.Leader == "",
-		Reason:     layout.Reason, Queues: s.Queues, Outbox: s.Outbox.Queues, Outages: outages(f.Past.Report(time.UnixMilli(wallTime(f.Past.Now)))),
+		Leaderless: s.Cluster.Leader == "", Old: s.Cluster.Leader == "" || s.Node.Behind, FailedJobs: f.FailedJobs,
+		Reason: layout.Reason, Queues: s.Queues, Outbox: s.Outbox.Queues, Outages: outages(f.Past.Report(time.UnixMilli(wallTime(f.Past.Now)))),
 	}
 	if _, out.Zone = f.Now.Zone(); f.Now.Sub(v.measuredAt) >= time.Minute || len(f.Measured.Traffic) != len(v.measured.Traffic) {
 		v.measured, v.measuredAt = f.Measured, f.Now
