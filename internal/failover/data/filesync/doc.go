@@ -21,8 +21,11 @@
 //
 // A device stores the last state that its folder and the cluster had in common. By comparison it
 // finds the changes on each side (merge). If both sides changed the same path, the cluster wins.
-// The device then moves its own version to .edgeraft/aside, where the newest maxAside sets remain.
 // So all devices get the same files.
+//
+// A device moves each version that it replaces or removes to .edgeraft/aside, because it cannot tell
+// a mistake from an intended change. That is a rename, which writes no content. The function surplus
+// chooses the versions that go at the limits.
 //
 // A folder without files counts as lost, not as emptied. The stored state lies in the folder
 // itself. So a folder that is not mounted has no stored state, and causes no removals.

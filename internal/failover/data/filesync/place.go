@@ -14,33 +14,28 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const (
-	newFile  = ownDir + "/new" // an unfinished file
-	oldFile  = ownDir + "/old" // the old version of a file, while it is replaced
-	asideDir = ownDir + "/aside"
-	// maxAside is the maximum number of folders in asideDir. The oldest are removed.
-	maxAside = 32
-)
+// newFile is an unfinished file.
+const newFile = ownDir + "/new"
 
 // placer writes files and folders. It replaces a file as a whole: it writes and syncs a new file,
 // and then renames it. os.Root prevents that symbolic links lead out of the folder.
 type placer struct {
 	root    *os.Root
-	stamps  map[string]stamp // stamps of the files at the time of the scan
-	aside   string           // folder for the versions that lost a conflict
-	kept    []string         // paths of these versions
-	unknown map[string]bool  // owners and groups that this device lacks
+	found   *scan
+	aside   string          // set for the versions that this placer replaces or removes
+	kept    []string        // paths of these versions
+	unknown map[string]bool // owners and groups that this device lacks
 }
 
 func newPlacer(root *os.Root, found *scan) (*placer, error) {
 	if err := makeOwn(root, ownDir); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(root.RemoveAll(newFile), root.RemoveAll(oldFile)); err != nil {
+	if err := root.RemoveAll(newFile); err != nil {
 		return nil, err
 	}
-	aside := path.Join(asideDir, time.Now().UTC().Format("2006-01-02T15.04.05.000Z"))
-	return &placer{root: root, stamps: found.stamps, aside: aside, unknown: map[string]bool{}}, nil
+	aside, err := newSet(root)
+	return &placer{root: root, found: found, aside: aside, unknown: map[string]bool{}}, err
 }
 
 // makeOwn creates a folder below ownDir, and all missing folders above it. They get the owner of
@@ -52,16 +47,21 @@ func makeOwn(root *os.Root, dir string) error {
 	if err := makeOwn(root, path.Dir(dir)); err != nil {
 		return err
 	}
+	return makeFor(root, dir, ".")
+}
+
+// makeFor creates a folder that only the owner of the path model may enter, unless it exists.
+func makeFor(root *os.Root, dir, model string) error {
 	if err := root.Mkdir(dir, 0o700); errors.Is(err, fs.ErrExist) {
 		return nil
 	} else if err != nil {
 		return err
 	}
-	return giveToOwner(root, dir)
+	return giveToOwner(root, dir, model)
 }
 
-func giveToOwner(root *os.Root, name string) error {
-	info, err := root.Lstat(".")
+func giveToOwner(root *os.Root, name, model string) error {
+	info, err := root.Lstat(model)
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (p *placer) place(todo plan, content func(entry) ([]byte, error)) (tree, er
 	names := slices.Sorted(maps.Keys(todo.take))
 	for _, name := range slices.Backward(names) {
 		if !todo.merged[name].exists() {
-			if err := p.remove(name, todo.aside[name]); err != nil {
+			if err := p.remove(name); err != nil {
 				return nil, err
 			}
 		}
@@ -91,9 +91,9 @@ func (p *placer) place(todo plan, content func(entry) ([]byte, error)) (tree, er
 		}
 		var err error
 		if e.Dir {
-			err = p.folder(name, e, todo.aside[name])
+			err = p.folder(name, e)
 		} else {
-			err = p.file(name, e, todo.aside[name], content)
+			err = p.file(name, e, content)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("put %s in place: %w", name, err)
@@ -102,10 +102,7 @@ func (p *placer) place(todo plan, content func(entry) ([]byte, error)) (tree, er
 			return nil, err
 		}
 	}
-	if err := p.sync(names); err != nil {
-		return placed, err
-	}
-	return placed, p.dropOldest()
+	return placed, p.sync(append(names, p.keptPaths()...))
 }
 
 // observe returns e with the owner and the mode that the file really has. The device may not know
@@ -120,10 +117,10 @@ func (p *placer) observe(name string, e entry) (entry, error) {
 	return e, nil
 }
 
-func (p *placer) folder(name string, e entry, aside bool) error {
+func (p *placer) folder(name string, e entry) error {
 	info, err := p.root.Lstat(name)
 	if err == nil && !info.IsDir() {
-		err = p.remove(name, aside)
+		err = p.remove(name)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -167,7 +164,7 @@ func (p *placer) own(f *os.File, e entry) error {
 	return nil
 }
 
-func (p *placer) file(name string, e entry, aside bool, content func(entry) ([]byte, error)) error {
+func (p *placer) file(name string, e entry, content func(entry) ([]byte, error)) error {
 	b, err := content(e)
 	if err != nil {
 		return err
@@ -181,31 +178,82 @@ func (p *placer) file(name string, e entry, aside bool, content func(entry) ([]b
 	if err != nil {
 		return err
 	}
-	return p.replace(name, aside)
+	return p.replace(name, e)
 }
 
-// replace renames the new file, and moves the old version aside or removes it. The hard link to the
-// old version also has the changes that a program makes until then. On a file system without hard
-// links, the file is missing for a moment.
-func (p *placer) replace(name string, aside bool) error {
-	err := p.root.Link(name, oldFile)
-	if err != nil && !isGone(err) {
-		err = p.root.Rename(name, oldFile)
+// replace renames the new file, which has the entry e, and keeps the old version aside. The hard link to the old
+// version also has the changes that a program makes until then. On a file system without hard links, the file is
+// missing for a moment.
+func (p *placer) replace(name string, e entry) error {
+	info, err := p.root.Lstat(name)
+	if err == nil && info.IsDir() {
+		err = p.replaceFolder(name)
+	} else if err == nil {
+		return p.replaceFile(name, e)
 	}
 	if err != nil && !isGone(err) {
 		return err
 	}
-	if err := p.root.Rename(newFile, name); err != nil {
+	return p.root.Rename(newFile, name)
+}
+
+func (p *placer) replaceFile(name string, e entry) error {
+	to, err := p.prepareAside(name)
+	if err != nil {
 		return err
 	}
-	return p.dispose(name, aside)
+	linked := p.root.Link(name, to) == nil
+	if !linked {
+		if err := p.root.Rename(name, to); err != nil {
+			return errors.Join(err, removeAside(p.root, path.Dir(to)))
+		}
+	}
+	err = p.root.Rename(newFile, name)
+	stillThere := err != nil && linked
+	// After a change of the mode or the owner alone, the old version would show the content to its former readers.
+	if stillThere || (err == nil && p.found.tree[name].sameContent(e) && p.isAsScanned(name, to)) {
+		return errors.Join(err, removeAside(p.root, to))
+	}
+	p.kept = append(p.kept, name)
+	return err
+}
+
+// isAsScanned reports whether the file name, which now lies at the path at, has not changed since the scan.
+func (p *placer) isAsScanned(name, at string) bool {
+	info, err := p.root.Lstat(at)
+	if err != nil {
+		return false
+	}
+	is, was := stampOf(info), p.found.stamps[name]
+	is.changed = was.changed // a link or a rename also changes this time
+	return is == was
+}
+
+// replaceFolder makes way for a file. The folder may still have files that are new, or that are not copied.
+func (p *placer) replaceFolder(name string) error {
+	left, err := fs.ReadDir(p.root.FS(), name)
+	if err != nil {
+		return err
+	}
+	for _, e := range left {
+		child := path.Join(name, e.Name())
+		if e.IsDir() {
+			err = p.replaceFolder(child)
+		} else {
+			err = p.moveAside(child)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return p.root.Remove(name)
 }
 
 // isGone reports whether a path or a folder on the way to it does not exist.
 func isGone(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) }
 
-// remove removes a file or an empty folder.
-func (p *placer) remove(name string, aside bool) error {
+// remove moves a file aside, or removes an empty folder.
+func (p *placer) remove(name string) error {
 	info, err := p.root.Lstat(name)
 	if isGone(err) {
 		return nil
@@ -219,37 +267,34 @@ func (p *placer) remove(name string, aside bool) error {
 		}
 		return nil // files that remain in the folder are new, and the next pass saves them
 	}
-	if err := p.root.Rename(name, oldFile); err != nil {
-		return err
-	}
-	return p.dispose(name, aside)
+	return p.moveAside(name)
 }
 
-// dispose moves the old version of a file aside or removes it. A version that changed after the scan
-// always moves aside.
-func (p *placer) dispose(name string, aside bool) error {
-	info, err := p.root.Lstat(oldFile)
-	if isGone(err) {
-		return nil
-	}
+func (p *placer) moveAside(name string) error {
+	to, err := p.prepareAside(name)
 	if err != nil {
 		return err
 	}
-	is, was := stampOf(info), p.stamps[name]
-	is.changed = was.changed // a link or a rename also changes this time
-	if info.IsDir() {
-		if p.root.Remove(oldFile) == nil {
-			return nil
-		}
-	} else if !aside && is == was {
-		return p.root.Remove(oldFile)
-	}
-	to := path.Join(p.aside, name)
-	if err := makeOwn(p.root, path.Dir(to)); err != nil {
-		return err
+	if err := p.root.Rename(name, to); err != nil {
+		return errors.Join(err, removeAside(p.root, path.Dir(to)))
 	}
 	p.kept = append(p.kept, name)
-	return p.root.Rename(oldFile, to)
+	return nil
+}
+
+// prepareAside returns the path for the old version of a file.
+func (p *placer) prepareAside(name string) (string, error) {
+	return path.Join(p.aside, name), makeAsideFolder(p.root, p.aside, path.Dir(name))
+}
+
+// keptPaths returns the new paths of the old versions, with the folders that lead to them.
+func (p *placer) keptPaths() (paths []string) {
+	for _, name := range p.kept {
+		for at := path.Join(p.aside, name); at != ownDir; at = path.Dir(at) {
+			paths = append(paths, at)
+		}
+	}
+	return paths
 }
 
 // sync makes the renames of these paths durable. A sync of the whole file system would also wait for
@@ -272,15 +317,4 @@ func (p *placer) sync(names []string) error {
 		}
 	}
 	return nil
-}
-
-func (p *placer) dropOldest() error {
-	sets, err := fs.ReadDir(p.root.FS(), asideDir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	for i := 0; i < len(sets)-maxAside; i++ {
-		err = errors.Join(err, p.root.RemoveAll(path.Join(asideDir, sets[i].Name())))
-	}
-	return err
 }

@@ -11,11 +11,11 @@ import (
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
-// Replacing a file keeps the old version if the plan says so, or if the file changed after the scan.
+// Replacing a file keeps the old version unless the new one has the same content.
 func TestReplaceKeepsUnseenChanges(t *testing.T) {
 	for _, tt := range []struct {
-		aside, changed bool
-		kept           map[string]string
+		differs, changed bool
+		kept             map[string]string
 	}{
 		{false, false, map[string]string{}},
 		{true, false, map[string]string{"x": "-rw-r--r-- old"}},
@@ -40,7 +40,11 @@ func TestReplaceKeepsUnseenChanges(t *testing.T) {
 			d.write("x", "newer")
 		}
 		d.write(newFile, "new")
-		if err := p.replace("x", tt.aside); err != nil {
+		e := found.tree["x"]
+		if tt.differs {
+			e.Chunks = nil
+		}
+		if err := p.replace("x", e); err != nil {
 			t.Fatal(err)
 		}
 		d.expect("replaced", false, map[string]string{"x": "-rw-r--r-- new"})
@@ -61,6 +65,9 @@ func TestOwnFilesBelongToTheOwner(t *testing.T) {
 	}
 	a.write("folder/x", "a")
 	b.write("folder/x", "b")
+	if err := os.Chown(filepath.Join(a.dir, "folder"), owner, owner); err != nil {
+		t.Fatal(err)
+	}
 	a.sync()
 	b.sync()
 	seen := 0

@@ -65,8 +65,8 @@ func (d *device) sync() {
 	d.t.Fatal("there is always something left to do")
 }
 
-// content returns the mode and the text of all files by path. With aside it returns the versions
-// that lost a conflict, by their original path.
+// content returns the mode and the text of all files by path. With aside it returns the newest versions
+// that are kept aside, by their original path.
 func (d *device) content(aside bool) map[string]string {
 	d.t.Helper()
 	all := map[string]string{}
@@ -136,7 +136,7 @@ func TestSyncCarriesChangesToAll(t *testing.T) {
 	a.sync()
 	want = map[string]string{"app.conf": "-rw-r----- two", "b.conf": "-rw-r--r-- b"}
 	a.expect("a after changes", false, want)
-	a.expect("nothing lost", true, map[string]string{})
+	a.expect("the earlier versions", true, map[string]string{"app.conf": "-rw-r----- one", "sites/x": "-rw-r--r-- " + strings.Repeat("long ", 20000)})
 	c.check(t, a.store)
 	if a.ran != 3 || b.ran != 2 {
 		t.Errorf("the command ran %d and %d times", a.ran, b.ran)
@@ -160,13 +160,18 @@ func TestSyncKeepsTheLoserAside(t *testing.T) {
 	b.write("x", "from b")
 	b.write("gone", "changed")
 	b.write("dir/z", "new")
+	var told []string
+	b.log = func(format string, args ...any) { told = append(told, fmt.Sprintf(format, args...)) }
 	a.sync()
 	b.sync()
 	a.sync()
 	want := map[string]string{"x": "-rw-r--r-- from a", "dir": "-rw-r--r-- now a file"}
 	a.expect("a", false, want)
 	b.expect("b", false, want)
-	b.expect("the losers", true, map[string]string{"x": "-rw-r--r-- from b", "gone": "-rw-r--r-- changed", "dir/z": "-rw-r--r-- new"})
+	b.expect("the losers", true, map[string]string{"x": "-rw-r--r-- from b", "gone": "-rw-r--r-- changed", "dir/y": "-rw-r--r-- 0", "dir/z": "-rw-r--r-- new"})
+	if len(told) != 1 || !strings.Contains(told[0], `["gone" "dir/z" "x"]`) {
+		t.Errorf("the log has %q", told)
+	}
 }
 
 // An interrupted command runs again after the next start.

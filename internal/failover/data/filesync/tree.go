@@ -26,7 +26,7 @@ var errCopyTooLarge = fmt.Errorf("the copy of the folder would have more than %d
 const folderBits = syscall.S_ISGID | syscall.S_ISVTX
 
 // ownDir is a folder in each kept folder. This package stores its state there, unfinished files,
-// and the versions that lost a conflict. It never copies this folder.
+// and the earlier versions of files. It never copies this folder.
 const ownDir = ".edgeraft"
 
 // leftOut has patterns for the names of files that remain on their device: logs, the temporary files
