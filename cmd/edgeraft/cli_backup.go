@@ -12,12 +12,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/backup"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
-	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
 var backupCommand = command{
@@ -28,7 +26,7 @@ var backupCommand = command{
 	example: "edgeraft backup /media/usb/edgeraft-$(date +%F).backup\nedgeraft backup - | ssh nas 'cat > edgeraft.backup'",
 	define: func(fs *flag.FlagSet) action {
 		stale := fs.Bool("stale", false, "take this device's state as it is, also while it is cut off")
-		overwrite := fs.Bool("overwrite", false, "replace FILE if it exists")
+		overwrite := fs.Bool("overwrite", false, "replace FILE if it is a backup of this cluster; any other FILE is renamed first")
 		return func(ctx context.Context, inv *invocation) error {
 			path := inv.args[0]
 			if path == "-" && isTerminal(inv.stdout) {
@@ -45,7 +43,7 @@ var backupCommand = command{
 				_, err = inv.stdout.Write(data)
 				return err
 			}
-			if err := writeBackup(path, data); err != nil {
+			if err := inv.writeBackup(ctx, path, data, h.ClusterID); err != nil {
 				return fmt.Errorf("write %s: %w", path, err)
 			}
 			return inv.show(backupFile{File: path, Header: h}, func() {
@@ -60,7 +58,7 @@ var backupCommand = command{
 
 // writeBackup replaces the file to which path leads. A link without a target is an error: its disk may not
 // be mounted.
-func writeBackup(path string, data []byte) error {
+func (inv *invocation) writeBackup(ctx context.Context, path string, data []byte, cluster string) error {
 	if _, err := os.Lstat(path); err == nil {
 		if path, err = regularTarget(path); err != nil {
 			return err
@@ -72,7 +70,14 @@ func writeBackup(path string, data []byte) error {
 		return err
 	}
 	defer dir.Close()
-	return smallfile.Replace(dir.Path(name), data)
+	file := copyFile{dir: dir, name: name, kind: "a whole backup of this cluster", isKind: func(old *io.SectionReader) bool {
+		_, h, err := readBackup(old)
+		return err == nil && h.ClusterID == cluster
+	}}
+	return inv.writeCopy(ctx, file, func(out io.Writer) error {
+		_, err := out.Write(data)
+		return err
+	})
 }
 
 func regularTarget(path string) (string, error) {
@@ -134,89 +139,4 @@ func lastWord(contactMS int64) string {
 		return "has not heard a leader since it started"
 	}
 	return fmt.Sprintf("last heard a leader %s before", format.Duration(time.Duration(contactMS)*time.Millisecond))
-}
-
-var restoreCommand = command{
-	name: "restore", args: "FILE|-", min: 1, max: 1, scope: scopeAgent, json: true,
-	summary: "replace the shared state of the cluster with a backup",
-	details: "It checks the whole file, asks, and then replaces the state of all devices at once. All changes since the backup\n" +
-		"are lost. Keys that expire live as long as they had left in the backup.",
-	example: "edgeraft restore /media/usb/edgeraft-2026-11-01.backup\nedgeraft restore --check /media/usb/edgeraft-2026-11-01.backup",
-	define: func(fs *flag.FlagSet) action {
-		check := fs.Bool("check", false, "check the file, describe it, and do nothing else")
-		yes := fs.Bool("yes", false, "do not ask")
-		return func(ctx context.Context, inv *invocation) error {
-			from, err := inv.open(inv.args[0])
-			if err != nil {
-				return fmt.Errorf("read the backup: %w", err)
-			}
-			data, h, err := readBackup(from)
-			switch {
-			case err != nil:
-				return fmt.Errorf("read the backup %s: %w", inv.args[0], err)
-			case *check:
-				return inv.show(backupFile{File: inv.args[0], Header: h}, func() { inv.say("The backup is whole: %s", headerLine(h)) })
-			}
-			status, err := call(ctx, inv, (*client.Client).Status)
-			if err != nil {
-				return err
-			}
-			if err := inv.agreeToRestore(ctx, status, h, *yes); err != nil {
-				return err
-			}
-			return inv.restore(ctx, data, status.Queues)
-		}
-	},
-}
-
-// restore sends a backup. --timeout limits each wait for the cluster: the agent ends a call without progress.
-func (inv *invocation) restore(ctx context.Context, data []byte, before []api.Queue) error {
-	agent, err := inv.agent()
-	if err != nil {
-		return err
-	}
-	restored, err := agent.WithTimeout(inv.patience).Restore(ctx, bytes.NewReader(data), int64(len(data)))
-	switch {
-	case errors.Is(err, client.ErrInterrupted):
-		return fmt.Errorf("%w; the state is either all of the backup or as it was: look, and restore again if need be", err)
-	case err != nil:
-		return err
-	}
-	return inv.show(restored, func() {
-		inv.say("Restored at index %d: %d keys.", restored.Index, restored.Keys)
-		inv.saySubscriptionsAfterRestore(ctx, before)
-	})
-}
-
-// agreeToRestore lists the losses of a restore. If there are any, it asks the user.
-func (inv *invocation) agreeToRestore(ctx context.Context, status api.Status, h backup.Header, yes bool) error {
-	if status.Cluster.ID == "" {
-		return errors.New("this device belongs to no cluster yet; found one with edgeraft init, then restore into that")
-	}
-	out := inv.stderr
-	fmt.Fprintf(out, "The backup has %s.\n", headerLine(h))
-	if h.ClusterID != status.Cluster.ID {
-		fmt.Fprintf(out, "It comes from another cluster than this one (%s). This cluster keeps its own idempotency keys, and adds those of the backup.\n", format.Printable(status.Cluster.ID))
-	}
-	if h.Stale {
-		fmt.Fprintf(out, "It was taken with --stale, on a device that %s.\n", lastWord(h.LeaderContactMS))
-	}
-	if status.State.Keys == 0 && len(status.Queues) == 0 {
-		return nil
-	}
-	fmt.Fprintf(out, "It replaces all keys (%d) that the cluster %s has at index %d, on all its devices. They are lost\nunless you take a backup first.\n",
-		status.State.Keys, format.Printable(status.Cluster.Name), status.Node.Applied)
-	if len(status.Queues) > 0 {
-		fmt.Fprintln(out, "The same goes for these queue jobs:")
-		printQueues(out, status.Queues)
-	}
-	for _, q := range status.Queues {
-		if q.Subscribed {
-			fmt.Fprintf(out, "The subscription %s loses its undelivered commands (%d), and ends unless the backup has it.\n", format.Printable(q.Name), q.Waiting+q.Running+q.Paused)
-		}
-	}
-	if yes {
-		return nil
-	}
-	return inv.confirm(ctx, "restore", "--yes")
 }

@@ -21,9 +21,11 @@ import (
 )
 
 // backupOf is a whole backup of some bytes.
-func backupOf(t *testing.T, data []byte) []byte {
+func backupOf(t *testing.T, data []byte) []byte { return backupFrom(t, lostCluster, data) }
+
+func backupFrom(t *testing.T, cluster string, data []byte) []byte {
 	t.Helper()
-	before, after, _, err := backup.Encode(backup.Header{Cluster: "default", ClusterID: lostCluster, Index: 3, Term: 1}, data)
+	before, after, _, err := backup.Encode(backup.Header{Cluster: "default", ClusterID: cluster, Index: 3, Term: 1}, data)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,6 +141,29 @@ func TestABackupIsCutOff(t *testing.T) {
 					if err := s.look(h.State(pos, mode, seed), pos == h.Len()-1); err != nil {
 						t.Errorf("overwrite %v, power cut after event %d of %d, %v, seed %d: %v", overwrite, pos, h.Len()-1, mode, seed, err)
 					}
+				}
+			}
+		}
+	}
+}
+
+func TestAnotherClustersBackupSurvivesAPowerCut(t *testing.T) {
+	s := &saver{t: t, old: backupFrom(t, "another", []byte("old state")), fresh: backupOf(t, []byte("new state"))}
+	s.agent = archiveAgent(t, s.fresh, len(s.fresh))
+	r, began, code, said := s.run(0)
+	if code != exitDone {
+		t.Fatal(said)
+	}
+	kept := filepath.Base(strings.TrimSpace(said[:strings.Index(said, "\n")]))
+	h := powercut.NewHistory(r, powercut.Faults{})
+	for pos := began; pos < h.Len(); pos++ {
+		for _, mode := range powercut.Modes() {
+			for seed := range uint64(10) {
+				im := h.State(pos, mode, seed)
+				underName, _ := im.ReadFile(savedName)
+				underKept, _ := im.ReadFile(kept)
+				if !bytes.Equal(underName, s.old) && !bytes.Equal(underKept, s.old) {
+					t.Errorf("a power cut after event %d, %v, seed %d, has destroyed it", pos, mode, seed)
 				}
 			}
 		}

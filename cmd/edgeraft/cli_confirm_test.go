@@ -70,7 +70,7 @@ func onTerminal(t *testing.T, env []string, args ...string) *terminal {
 	}
 	defer slave.Close()
 	p := &terminal{t: t, master: master, read: make(chan struct{}), ended: make(chan struct{}), cmd: exec.Command(os.Args[0], args...)}
-	p.cmd.Env = append(env, envAsProgram+"=1", "HOME="+testenv.ShortDir(t), "EDGERAFT_CONFIG="+os.DevNull, "GORACE=atexit_sleep_ms=0")
+	p.cmd.Env = append(env, envAsProgram+"=1", "HOME="+testenv.ShortDir(t), "STATE_DIRECTORY="+t.TempDir(), "EDGERAFT_CONFIG="+os.DevNull, "GORACE=atexit_sleep_ms=0")
 	p.cmd.Stdin, p.cmd.Stdout, p.cmd.Stderr = slave, slave, slave
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	if err := p.cmd.Start(); err != nil {
@@ -167,8 +167,14 @@ const lostCluster = "f6c4f1a2-0d3b-4b5a-8f0e-0123456789ab"
 // survivorAgent is an agent without a leader.
 func survivorAgent(t *testing.T) *fakeAgent {
 	done := `{"cluster_id":"` + lostCluster + `","was_cluster_id":"` + lostCluster + `","kept_as":"kept","index":9,"keys":1}`
+	present := backupOf(t, []byte("present state"))
 	return serveFake(t, "", func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/backup" {
+			_, _ = w.Write(present)
+			return
+		}
 		answers(map[string]string{
+			"GET /v1/kv?" + r.URL.RawQuery: `{"items":[{"key":".edgeraft/files/sync/%2Fetc%2Fapp/head","value":"{}"}]}`,
 			"GET /v1/status": `{"node":{"id":"aaaaaaaaaaaaaaaa","name":"attic","last":5,"last_term":2,"commit":4},"state":{"keys":3},
 				"cluster":{"name":"default","id":"` + lostCluster + `"},
 				"members":[{"id":"aaaaaaaaaaaaaaaa","role":"voter","self":true},{"id":"bbbbbbbbbbbbbbbb","role":"voter"}]}`,

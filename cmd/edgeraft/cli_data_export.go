@@ -9,9 +9,11 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/failover/data/export"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
+	"github.com/edgeraft/edgeraft/internal/failover/data/replica/archive"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/spool"
 )
@@ -22,8 +24,9 @@ const tarEntryBytes = 2048
 var dataExportCommand = command{
 	name: "data export", args: "SERVICE FILE|-", min: 2, max: 2, scope: scopeAgent, timeout: dataTimeout,
 	summary: "write a running service's data, or a saved state, to a tar file",
-	details: "It works on any device. An existing FILE is replaced, once the archive is complete. A name that ends in .gz or .tgz is\n" +
-		"compressed, and - is standard output. Running data passes through a temporary file in TMPDIR or /var/tmp, as far as it fits.",
+	details: "It works on any device. Once the archive is complete, it replaces an earlier export of this service from this cluster.\n" +
+		"Any other FILE is renamed first. A name that ends in .gz or .tgz is compressed, and - is standard output.\n" +
+		"Running data passes through a temporary file in TMPDIR or /var/tmp, as far as it fits.",
 	example: "sudo edgeraft data export ha /media/usb/ha.tar.gz\nsudo edgeraft data export ha --id 742 old.tar\n" +
 		"sudo edgeraft data export ha - | ssh nas 'cat > ha.tar'",
 	define: func(fs *flag.FlagSet) action {
@@ -52,23 +55,24 @@ var dataExportCommand = command{
 				with = inv.withSaved
 			}
 			return with(ctx, func(ctx context.Context, agent *client.Client, copies []replica.DeviceCopy) error {
-				if err := inv.checkOutsideData(ctx, agent, copies, target); err != nil {
+				status, err := agent.Status(ctx)
+				if err != nil {
 					return err
 				}
-				if state.given() {
-					return inv.exportSaved(ctx, agent, copies, state, target)
+				if err := checkOutsideData(status, copies, target); err != nil {
+					return err
 				}
-				return inv.exportLive(ctx, agent, copies, target)
+				origin := archive.Origin{Cluster: status.Cluster.ID, Service: inv.args[0]}
+				if state.given() {
+					return inv.exportSaved(ctx, agent, origin, copies, state, target)
+				}
+				return inv.exportLive(ctx, agent, origin, copies, target)
 			})
 		}
 	},
 }
 
-func (inv *invocation) checkOutsideData(ctx context.Context, agent *client.Client, copies []replica.DeviceCopy, target *exportTarget) error {
-	status, err := agent.Status(ctx)
-	if err != nil {
-		return err
-	}
+func checkOutsideData(status api.Status, copies []replica.DeviceCopy, target *exportTarget) error {
 	for _, c := range copies {
 		for _, folder := range c.Folders {
 			if c.Device == status.Node.ID && target.liesIn(folder) {
@@ -84,8 +88,8 @@ func (inv *invocation) spoolPlaces() []spool.Place {
 	return []spool.Place{{Dir: cmp.Or(inv.from.Host.Env["TMPDIR"], "/var/tmp")}}
 }
 
-func (inv *invocation) exportLive(ctx context.Context, agent *client.Client, copies []replica.DeviceCopy, target *exportTarget) error {
-	name := inv.args[0]
+func (inv *invocation) exportLive(ctx context.Context, agent *client.Client, origin archive.Origin, copies []replica.DeviceCopy, target *exportTarget) error {
+	name := origin.Service
 	extent := replica.ImportTarget(copies).Extent
 	meter := inv.newMeter()
 	var received, written, used int64
@@ -103,8 +107,9 @@ func (inv *invocation) exportLive(ctx context.Context, agent *client.Client, cop
 		options.Spool = append(options.Spool, spool.Place{Dir: target.dir.Name(), Promised: extent.Size + int64(extent.Entries)*tarEntryBytes})
 	}
 	draw()
-	err := target.write(ctx, func(out io.Writer) error {
-		return replica.Export(ctx, agent, name, &meteredWriter{w: out, counted: func(total int64) {
+	err := inv.writeExport(ctx, target, origin, func(out io.Writer) error {
+		defer meter.erase()
+		return replica.Export(ctx, agent, origin, &meteredWriter{w: out, counted: func(total int64) {
 			written = total
 			draw()
 		}}, options)
@@ -117,8 +122,8 @@ func (inv *invocation) exportLive(ctx context.Context, agent *client.Client, cop
 	return nil
 }
 
-func (inv *invocation) exportSaved(ctx context.Context, agent *client.Client, copies []replica.DeviceCopy, state stateFlags, target *exportTarget) error {
-	name := inv.args[0]
+func (inv *invocation) exportSaved(ctx context.Context, agent *client.Client, origin archive.Origin, copies []replica.DeviceCopy, state stateFlags, target *exportTarget) error {
+	name := origin.Service
 	s, err := state.find(name, copies)
 	if err != nil {
 		return err
@@ -129,8 +134,9 @@ func (inv *invocation) exportSaved(ctx context.Context, agent *client.Client, co
 		meter.show(written, estimate, func() string { return format.Size(uint64(written)) + " written" })
 	}
 	var leftOut []string
-	err = target.write(ctx, func(out io.Writer) (err error) {
-		leftOut, err = replica.ExportSaved(ctx, agent, name, s, &meteredWriter{w: out, counted: draw})
+	err = inv.writeExport(ctx, target, origin, func(out io.Writer) (err error) {
+		defer meter.erase()
+		leftOut, err = replica.ExportSaved(ctx, agent, origin, s, &meteredWriter{w: out, counted: draw})
 		return err
 	})
 	meter.erase()

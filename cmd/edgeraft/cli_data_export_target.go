@@ -13,8 +13,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/edgeraft/edgeraft/internal/failover/data/replica/archive"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
-	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
 // exportBuffer keeps the writes few on FUSE and on network shares.
@@ -121,13 +121,14 @@ func (t *exportTarget) liesIn(folder string) bool {
 	return false
 }
 
-// write gives the target what produce writes. After a failure, a file is as it was.
-func (t *exportTarget) write(ctx context.Context, produce func(io.Writer) error) error {
+// writeExport gives the target what produce writes.
+func (inv *invocation) writeExport(ctx context.Context, t *exportTarget, origin archive.Origin, produce func(io.Writer) error) error {
 	var err error
 	if t.dir == nil {
 		_, err = await(ctx, func() (struct{}, error) { return struct{}{}, t.encode(t.stream, produce) }) // its reader may hang
 	} else {
-		err = t.replace(produce)
+		file := copyFile{dir: t.dir, name: filepath.Base(t.path), kind: "a whole export of " + origin.Service + " from this cluster", isKind: origin.HasWritten}
+		err = inv.writeCopy(ctx, file, func(out io.Writer) error { return t.encode(out, produce) })
 	}
 	switch {
 	case errors.Is(err, syscall.EFBIG):
@@ -136,28 +137,6 @@ func (t *exportTarget) write(ctx context.Context, produce func(io.Writer) error)
 		return fmt.Errorf("export to %s: %w", t.name, err)
 	}
 	return nil
-}
-
-func (t *exportTarget) replace(produce func(io.Writer) error) error {
-	file, err := os.CreateTemp(t.dir.Path(), ".edgeraft-export-")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(file.Name())
-	defer file.Close()
-	if err := t.encode(file, produce); err != nil {
-		return err
-	}
-	if err := file.Sync(); err != nil {
-		return err
-	}
-	if err := file.Close(); err != nil { // some shares rename no open file
-		return err
-	}
-	if err := os.Rename(file.Name(), t.dir.Path(filepath.Base(t.path))); err != nil {
-		return err
-	}
-	return smallfile.SyncDir(t.dir.Path())
 }
 
 func (t *exportTarget) encode(to io.Writer, produce func(io.Writer) error) error {

@@ -76,6 +76,14 @@ func TestBackupAndRestore(t *testing.T) {
 	if got, err := stateOf(t, one); err != nil || got != want {
 		t.Errorf("after a restart device-1 has another state: %v", err)
 	}
+	saved, _ := filepath.Glob(three.Path("data/before-restore/*"))
+	if len(saved) == 0 {
+		t.Fatal("the restore has saved no state")
+	}
+	three.MustDecide(t, "restore", "--yes", saved[0])
+	if got := one.MustDecide(t, "get", "new"); !strings.Contains(got, "later") {
+		t.Errorf("after the undo the newest key has %q", got)
+	}
 	restoreElsewhere(t, harness.NewAgent(t, net, 4), file, values+2)
 }
 

@@ -86,6 +86,9 @@ func TestExportToExFAT(t *testing.T) {
 	user.types(`fails edgeraft data export notes stick/a.tar; echo "[$(ls -A stick | grep -v fuse_hidden)]"`, "no space left", "[a.tar]")
 	user.types("rm $DATA/Video; edgeraft data import --yes notes stick/a.tar")
 	user.unpacksToData("stick/a.tar")
+	user.types(`rm $DATA/video; tar -czf foreign -C $DATA .; cp foreign stick/b.tgz
+		for night in 1 2; do edgeraft data export notes stick/b.tgz; done
+		cmp foreign stick/b.tgz.kept-*; echo "[$(ls stick | grep -c kept)$(tar -tf stick/b.tgz 2>&1 >/dev/null)]"`, "so it is kept as", "[1]")
 }
 
 func TestExportTargets(t *testing.T) {

@@ -69,8 +69,8 @@ type Builder struct {
 }
 
 // New returns a Builder for the data with this ID. The caller must call Close.
-func New(out io.Writer, id string, folders []string, options Options) *Builder {
-	return &Builder{options: options, archive: archive.NewWriter(out, folders, time.Now()), key: tree.KeyOf(id)}
+func New(out io.Writer, origin archive.Origin, id string, folders []string, options Options) *Builder {
+	return &Builder{options: options, archive: archive.NewWriter(out, folders, time.Now(), origin), key: tree.KeyOf(id)}
 }
 
 // Close frees the spool.

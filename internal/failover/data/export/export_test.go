@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/failover/data/replica/archive"
 	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/spool"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
@@ -26,7 +27,7 @@ type holder struct {
 
 func newHolder(t *testing.T) *holder {
 	h := &holder{t: t, files: map[string][]byte{}}
-	h.Builder = New(&h.out, "id", []string{"/0"}, Options{Spool: []spool.Place{{Dir: t.TempDir()}}})
+	h.Builder = New(&h.out, archive.Origin{}, "id", []string{"/0"}, Options{Spool: []spool.Place{{Dir: t.TempDir()}}})
 	if err := h.Begin(1 << 55); err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/failover/data/export"
+	"github.com/edgeraft/edgeraft/internal/failover/data/replica/archive"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/stream"
 )
 
@@ -19,7 +20,8 @@ const exportPatience = 10 * time.Minute
 
 // Export writes one version of a running program's data as a tar archive, with the paths of the holder. It
 // gets the version like a standby, so it works on any device.
-func Export(ctx context.Context, agent Agent, name string, out io.Writer, options export.Options) error {
+func Export(ctx context.Context, agent Agent, origin archive.Origin, out io.Writer, options export.Options) error {
+	name := origin.Service
 	set, err := agent.Data(ctx, name, "")
 	if err != nil {
 		return err
@@ -31,7 +33,7 @@ func Export(ctx context.Context, agent Agent, name string, out io.Writer, option
 	if err != nil {
 		return err
 	}
-	builder := export.New(out, set.ID, holder.Folders, options)
+	builder := export.New(out, origin, set.ID, holder.Folders, options)
 	defer builder.Close()
 	if err := fetchVersion(ctx, agent, name, set.Holder, builder); err != nil {
 		return err

@@ -152,7 +152,7 @@ func (w *world) export() []byte {
 	defer os.RemoveAll(scratch)
 	var archive bytes.Buffer
 	err := w.command(pick(w, w.where((*device).on)), func(ctx context.Context, a *agent) error {
-		return replica.Export(ctx, a, lockName, &archive, export.Options{Spool: []spool.Place{{Dir: scratch}}})
+		return replica.Export(ctx, a, origin, &archive, export.Options{Spool: []spool.Place{{Dir: scratch}}})
 	}, nil)
 	if w.judge.last != run || !run.ended.IsZero() || (err != nil && len(run.state.damage) > 0) {
 		return nil

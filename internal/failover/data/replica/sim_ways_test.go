@@ -120,7 +120,7 @@ func (w *world) look() []*way {
 func (w *world) examine(y *way) (lacking []string, exported bool) {
 	var archive bytes.Buffer
 	err := w.command(pick(w, w.where((*device).on)), func(ctx context.Context, a *agent) (err error) {
-		lacking, err = replica.ExportSaved(ctx, a, lockName, y.Saved, &archive)
+		lacking, err = replica.ExportSaved(ctx, a, origin, y.Saved, &archive)
 		return err
 	}, nil)
 	if len(lacking) > 0 && !w.mayLoseBlocks(y) {

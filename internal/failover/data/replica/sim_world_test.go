@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/failover/data/replica/archive"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -234,3 +235,6 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 	return ctx.Err() == nil
 }
+
+// origin marks the exports of the simulation.
+var origin = archive.Origin{Cluster: "simulated", Service: lockName}

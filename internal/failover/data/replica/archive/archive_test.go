@@ -175,7 +175,7 @@ func TestACLsPassThroughGNUTar(t *testing.T) {
 	owner := fmt.Sprintf("%d:%d", os.Getuid(), os.Getgid())
 	meta := tree.Meta{Kind: tree.File, Mode: 0o660, Size: 2*tree.BlockSize + 1, ModTime: 1e18, Owner: owner, Attributes: attributes}
 	var out bytes.Buffer
-	w := NewWriter(&out, folders[0], time.Now())
+	w := NewWriter(&out, folders[0], time.Now(), Origin{})
 	write := tree.Op{Verb: tree.Write, Path: "0/tax", Offset: tree.BlockSize, Data: []byte("secret")}
 	if err := errors.Join(w.Add(tree.Op{Verb: tree.Put, Path: "0/tax", Meta: meta}), w.Add(write), w.Close()); err != nil {
 		t.Fatal(err)
@@ -201,7 +201,7 @@ func TestACLsPassThroughGNUTar(t *testing.T) {
 
 func TestExportWithAnEmptyTailIsRefused(t *testing.T) {
 	var out bytes.Buffer
-	w := NewWriter(&out, folders[0], time.Now())
+	w := NewWriter(&out, folders[0], time.Now(), Origin{})
 	folder := tree.Op{Verb: tree.Put, Path: "0", Meta: tree.Meta{Kind: tree.Dir}}
 	file := tree.Op{Verb: tree.Put, Path: "0/db", Meta: tree.Meta{Kind: tree.File, Size: 50_000}}
 	if err := errors.Join(w.Add(folder), w.Add(file), w.Close()); err != nil {
@@ -218,7 +218,7 @@ func TestExportWithAnEmptyTailIsRefused(t *testing.T) {
 
 func TestExportOfAnotherMachine(t *testing.T) {
 	var out bytes.Buffer
-	w := NewWriter(&out, []string{"/home/pi/config"}, time.Now())
+	w := NewWriter(&out, []string{"/home/pi/config"}, time.Now(), Origin{})
 	folder := tree.Op{Verb: tree.Put, Path: "0", Meta: tree.Meta{Kind: tree.Dir}}
 	file := tree.Op{Verb: tree.Put, Path: "0/db", Meta: tree.Meta{Kind: tree.File}}
 	if err := errors.Join(w.Add(folder), w.Add(file), w.Close()); err != nil {

@@ -85,7 +85,7 @@ func (c *contents) add(number int, h *tar.Header, content io.Reader) error {
 // of the service without the slash with which tar ends the name of a directory.
 func beginsExport(h *tar.Header, places [][]string) bool {
 	bareFolder := h.Typeflag == tar.TypeDir && slices.Contains(slices.Concat(places...), "/"+h.Name)
-	return bareFolder || h.PAXRecords[commentRecord] == firstComment
+	return bareFolder || hasFirstComment(h)
 }
 
 // isAppleDouble recognizes a file in which macOS stores the attributes of another one (RFC 1740).

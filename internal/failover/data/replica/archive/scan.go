@@ -76,7 +76,7 @@ func scan(file *io.SectionReader, visit func(number int, h *tar.Header, content 
 			return errDamaged(err)
 		case h.Typeflag == tar.TypeXGlobalHeader || h.Typeflag == typeVolumeLabel:
 			continue
-		case h.PAXRecords[commentRecord] == firstComment:
+		case hasFirstComment(h):
 			in.awaitsEnd = true
 		case h.PAXRecords[commentRecord] == lastComment:
 			in.awaitsEnd = false

@@ -31,6 +31,7 @@ type Writer struct {
 	tar     *tar.Writer
 	folders []string
 	made    time.Time // the time of directories and links
+	origin  Origin
 
 	first         *tar.Header // nil unless it is a directory
 	path          string
@@ -38,9 +39,9 @@ type Writer struct {
 }
 
 // NewWriter returns a Writer. The caller must call Close.
-func NewWriter(out io.Writer, folders []string, made time.Time) *Writer {
+func NewWriter(out io.Writer, folders []string, made time.Time, origin Origin) *Writer {
 	counted := &counter{Writer: out}
-	return &Writer{out: counted, tar: tar.NewWriter(counted), folders: folders, made: made}
+	return &Writer{out: counted, tar: tar.NewWriter(counted), folders: folders, made: made, origin: origin}
 }
 
 // Add takes the next operation. The writes of a file come in order, and leave out zeros if they like. Its
@@ -68,7 +69,7 @@ func (w *Writer) Add(op tree.Op) error {
 	}
 	if w.path == "" && op.Meta.Kind == tree.Dir {
 		w.first = h
-		setComment(h, firstComment)
+		setComment(h, w.origin.comment())
 	}
 	w.path = op.Path
 	w.written = 0
