@@ -63,6 +63,9 @@ func (s *Server) getService(ctx context.Context, req *request) (any, error) {
 		order = s.Services.Catalog.Order(req.name)
 		return order.Tag != req.query["after"]
 	})
+	if order.Spec != nil && !req.fromRoot() {
+		order.Spec = new(order.Spec.Public())
+	}
 	return order, nil
 }
 

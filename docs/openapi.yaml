@@ -1648,7 +1648,7 @@ components:
         files: {type: array, items: {type: string}, description: "The folders of the removed option `--files`. No device runs a service that still has one."}
         data: {type: array, items: {type: string}, description: The folders of `--data`.}
         exclude: {type: array, items: {type: string}, description: The patterns of `--exclude`.}
-        check: {type: string, description: The health check.}
+        check: {type: string, description: "`(hidden)` if the service has a health check. `sudo edgeraft service status` shows its text."}
         socket: {type: boolean, description: Its units may use the agent's socket.}
         access: {type: string, description: The grant whose limited socket they use.}
         project: {$ref: "#/components/schemas/ComposeProject"}

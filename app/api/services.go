@@ -11,7 +11,7 @@ type ServiceSpec struct {
 	Files      []string `json:"files,omitempty"`       // folders of the removed option --files; no device runs such a service
 	Data       []string `json:"data,omitempty"`        // folders that the standbys copy
 	Exclude    []string `json:"exclude,omitempty"`     // patterns for the files that Data leaves out
-	Check      string   `json:"check,omitempty"`       // health check: a URL or a shell command
+	Check      string   `json:"check,omitempty"`       // health check: a URL or a shell command, or HiddenCheck
 	Socket     bool     `json:"socket,omitempty"`      // the units may use the agent's socket
 	Access     string   `json:"access,omitempty"`      // the grant whose limited socket they use
 
@@ -51,6 +51,17 @@ type ServiceSpec struct {
 
 	// Version is the index of the last change. PUT needs the present one, or 0 for a new service.
 	Version uint64 `json:"version,omitempty"`
+}
+
+// HiddenCheck stands for the text of a check, which may have a password. Only root's GET /v1/services/NAME has the text.
+const HiddenCheck = "(hidden)"
+
+// Public returns the definition as users other than root may see it.
+func (s ServiceSpec) Public() ServiceSpec {
+	if s.Check != "" {
+		s.Check = HiddenCheck
+	}
+	return s
 }
 
 // What `systemctl stop` on the holder does.

@@ -19,7 +19,7 @@ var serviceStatusCommand = command{
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		if len(inv.args) > 0 {
 			return inv.withService(ctx, func(c control.Cluster, ctx context.Context, s api.Service) error {
-				s = c.Quoted(ctx, s)
+				s = c.WithChecks(ctx, c.Quoted(ctx, s))[0]
 				return inv.show(s, func() { printService(inv.stdout, s) })
 			})
 		}
@@ -28,6 +28,7 @@ var serviceStatusCommand = command{
 			for i, s := range status.Services {
 				status.Services[i] = inv.cluster(agent).Quoted(ctx, s)
 			}
+			status.Services = inv.cluster(agent).WithChecks(ctx, status.Services...)
 			return status, err
 		})
 		if err != nil {

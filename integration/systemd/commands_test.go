@@ -106,7 +106,7 @@ func (s *Site) addWiki() {
 	one, two, three := s.Machines[0], s.Machines[1], s.Machines[2]
 	two.Says("systemctl start redis-server")
 	// The check passes only as the user of the unit, and in its folder.
-	one.Says("edgeraft service add wiki --unit redis-server --unit wiki --ip 10.77.0.70/24 --check 'test -O log'", "wiki runs here")
+	one.Says("edgeraft service add wiki --unit redis-server --unit wiki --ip 10.77.0.70/24 --check 'test -O log && { cat /proc/$$/cmdline >check-args; } # "+checkSecret+"'", "wiki runs here")
 	three.Soon("edgeraft why; true", "wiki on device-2: redis-server.service runs unprotected")
 	two.Says("edgeraft service add wiki", "--unit=redis-server.service --unit=wiki.service", "--ip=10.77.0.70/24", "ready standby")
 	three.Says("edgeraft service add --all --follow", "ready standby")
@@ -118,6 +118,30 @@ func (s *Site) addWiki() {
 	for _, line := range []string{"service stop wiki", "service logs wiki", "drain device-1", "lock wiki -- true"} {
 		two.refuses("runuser -u pi -- edgeraft "+line, "only root")
 	}
+	s.checkIsHidden(one, two)
+}
+
+// checkSecret is a part of the check of wiki, and secretPattern finds it without being found.
+const (
+	checkSecret   = "MARKED-SECRET"
+	secretPattern = "MARKED.[S]ECRET"
+)
+
+// checkIsHidden looks for the secret as a user who may use the socket and read the journal.
+func (s *Site) checkIsHidden(holder, standby *Machine) {
+	const look = `grep -rsaH -D skip ` + secretPattern + ` /etc /run /var/lib/edgeraft* /var/lib/wiki /proc/[0-9]*/cmdline /proc/[0-9]*/environ
+		for line in status 'status --json' 'service status --json' 'service status wiki' service history why doctor list 'backup -'; do edgeraft $line; done
+		systemctl show wiki 'edgeraft*'; systemctl cat wiki 'edgeraft*'; journalctl`
+	holder.Soon("cat /var/lib/wiki/check-args", "eval")
+	for _, m := range []*Machine{holder, standby} {
+		m.Says("edgeraft service status wiki", checkSecret)
+		m.Write("/tmp/look", look)
+		m.Says("runuser -u pi -g pi -G edgeraft -G systemd-journal -- sh -c \"$(cat /tmp/look)\" >/tmp/seen 2>&1; ! grep -a '" + secretPattern + "' /tmp/seen")
+		m.Says("grep -a -e hidden -e Started /tmp/seen", "--check=(hidden)", `"check":"(hidden)"`, "Started")
+	}
+	holder.Says("! grep -a '" + secretPattern + "' /var/lib/wiki/check-args")
+	// An upgrade mends the mode of a stored definition.
+	standby.Says("cd /etc/edgeraft/services/wiki; chmod 644 service.json; systemd-tmpfiles --create edgeraft.conf; stat -c %a service.json", "600")
 }
 
 func (s *Site) unitAsItIs() {

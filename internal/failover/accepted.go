@@ -3,6 +3,7 @@ package failover
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -16,6 +17,9 @@ const (
 	acceptedName     = "service.json"
 	maxAcceptedBytes = 64 << 10
 )
+
+// AcceptedMode is the mode of AcceptedFile.
+const AcceptedMode = 0o600
 
 // Accepted is the definition that root on this device has agreed to, with the options of this device.
 // The supervisor takes units, paths and commands only from here, never from the cluster.
@@ -81,6 +85,16 @@ func (r Root) LoadAccepted(name string) (Accepted, error) {
 		return Accepted{}, fmt.Errorf("read the accepted definition of %s: %w", name, err)
 	}
 	return a, nil
+}
+
+// HideAccepted lets only root read a stored definition, whose check may have a password.
+func (r Root) HideAccepted(name string) error {
+	path := r.Path(AcceptedFile(name))
+	info, err := os.Stat(path)
+	if err != nil || info.Mode().Perm()&^AcceptedMode == 0 {
+		return err
+	}
+	return os.Chmod(path, AcceptedMode)
 }
 
 // ReadAccepted reads and validates a file that Encode wrote.

@@ -1,6 +1,9 @@
 package failover
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -13,5 +16,16 @@ func TestAcceptedFormat(t *testing.T) {
 	const want = `{"format":1,"spec":{"name":"wiki","units":["postgresql@15-main.service"],"files":["/srv/wiki"],"address":"10.0.0.5/24"},"agent":"/s","follow":true}`
 	if got := strings.Join(strings.Fields(string(text)), ""); got != want || err != nil {
 		t.Errorf("%s, %v", got, err)
+	}
+}
+
+func TestStoredDefinitionIsHidden(t *testing.T) {
+	root := Root(t.TempDir())
+	path := root.Path(AcceptedFile("wiki"))
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, nil, 0o600), os.Chmod(path, 0o644), root.HideAccepted("wiki")); err != nil {
+		t.Fatal(err)
+	}
+	if info, err := os.Stat(path); err != nil || info.Mode() != 0o600 {
+		t.Errorf("%v, %v", info, err)
 	}
 }

@@ -51,7 +51,7 @@ func Validate(s Spec) error {
 	case s.OnStop != "" && s.OnStop != api.OnStopWait:
 		return fmt.Errorf("invalid --on-stop %q: choose wait or move", s.OnStop)
 	case strings.ContainsAny(s.Check, "\r\x00"):
-		return fmt.Errorf("the check %q has a control character", s.Check)
+		return errors.New("the check has a control character")
 	}
 	for i, unit := range s.Units {
 		switch {

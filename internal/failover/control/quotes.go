@@ -52,3 +52,20 @@ func (c Cluster) explain(ctx context.Context, s api.Service, err error) (api.Ser
 	}
 	return quoted, err
 }
+
+// WithChecks returns the services with the texts of their checks, which the status lacks. The texts stay hidden from
+// users other than root, and without a quorum.
+func (c Cluster) WithChecks(ctx context.Context, services ...api.Service) []api.Service {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), extraTimeout)
+	defer cancel()
+	services = slices.Clone(services)
+	for i, s := range services {
+		if s.Spec == nil || s.Spec.Check != api.HiddenCheck {
+			continue
+		}
+		if order, err := c.Agent.Service(ctx, s.Name, ""); err == nil && order.Spec != nil {
+			services[i].Spec = order.Spec
+		}
+	}
+	return services
+}

@@ -73,3 +73,13 @@ func TestGuardWithoutCgroupKill(t *testing.T) {
 		t.Error("the gate is open after the supervisor's end")
 	}
 }
+
+func TestOnlyRootReadsTheSurvivorsRecord(t *testing.T) {
+	g := Gate(t.TempDir())
+	if err := g.KeepSurvivor([]byte("{}")); err != nil {
+		t.Fatal(err)
+	}
+	if info, err := os.Stat(g.survivorFile()); err != nil || info.Mode() != 0o600 {
+		t.Errorf("%v, %v", info, err)
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/app/client/held"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -68,8 +69,8 @@ func (g Gate) supervised() bool {
 	return unix.FcntlFlock(file.Fd(), unix.F_OFD_GETLK, &lock) == nil && lock.Type != unix.F_UNLCK
 }
 
-// KeepSurvivor lets the present run outlast its supervisor.
-func (g Gate) KeepSurvivor(record []byte) error { return replace(g.survivorFile(), string(record)) }
+// KeepSurvivor lets the present run outlast its supervisor. Only root may read the record, which has the service's check.
+func (g Gate) KeepSurvivor(record []byte) error { return smallfile.Replace(g.survivorFile(), record) }
 
 // DropSurvivor undoes KeepSurvivor.
 func (g Gate) DropSurvivor() error { return remove(g.survivorFile()) }

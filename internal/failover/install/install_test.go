@@ -26,6 +26,9 @@ func TestAddAndRemove(t *testing.T) {
 	w.expect(w.said, "Defined for the cluster: wiki --unit=db.service --unit=wiki.service", "wiki runs here.")
 	w.expect(w.files(), "db.service.d/zz-edgeraft-service.conf", "multi-user.target.wants/edgeraft-service@wiki.service", "services/wiki/service.json")
 	w.expect(strings.Join(w.calls, ", "), "stop wiki.service, stop db.service, reload, start edgeraft-service@wiki.service")
+	if info, err := os.Stat(w.device.Root.Path(failover.AcceptedFile("wiki"))); err != nil || info.Mode() != 0o600 {
+		t.Errorf("other users may read the definition: %v, %v", info, err)
+	}
 	if err := w.device.Remove(t.Context(), "wiki"); err != nil || w.files() != "" || w.spec != nil {
 		t.Errorf("%v; left are %+v and %s", err, w.spec, w.files())
 	}

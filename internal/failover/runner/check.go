@@ -18,6 +18,13 @@ const (
 	CheckGrace = 2 * time.Minute
 )
 
+// A command may have a password, and all users can read the arguments of a process. So the shell gets the command in
+// its environment, and passes it to no child.
+const (
+	checkVariable = "EDGERAFT_CHECK"
+	checkScript   = `eval "unset ` + checkVariable + `; $` + checkVariable + `"`
+)
+
 // endlessGrace takes the place of CheckGrace for Progress.Patient.
 const endlessGrace = 365 * 24 * time.Hour
 
@@ -92,14 +99,14 @@ func watch(ctx context.Context, patience time.Duration, check func(context.Conte
 	}
 }
 
-// CheckOnce runs the command of the health check once.
+// CheckOnce runs the health check once. The error reaches the status, so it never quotes the check.
 func (o Options) CheckOnce(ctx context.Context, token uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, CheckTimeout)
 	defer cancel()
 	if isProbe(o.Check) {
 		return probe(ctx, o.Check)
 	}
-	cmd := exec.CommandContext(ctx, "sh", "-c", o.Check)
+	cmd := exec.CommandContext(ctx, "sh", "-c", checkScript)
 	cmd.Env = programEnv(o.env(token)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
@@ -108,6 +115,7 @@ func (o Options) CheckOnce(ctx context.Context, token uint64) error {
 			return err
 		}
 	}
+	cmd.Env = append(cmd.Env, checkVariable+"="+o.Check)
 	if err := cmd.Start(); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -53,5 +54,14 @@ func TestCheckLeavesNothing(t *testing.T) {
 	o := Options{Check: "exec 3> " + held + "; sleep 1000 & exit 0"}
 	if err := errors.Join(o.CheckOnce(t.Context(), 7), <-closed); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestCheckIsInNoArgumentAndNoChildsEnvironment(t *testing.T) {
+	seen := t.TempDir() + "/seen"
+	o := Options{Check: "# MARKED\n{ cat /proc/$$/cmdline; env; } >" + seen + "; test \"$EDGERAFT_TOKEN\" = '7'"}
+	err := o.CheckOnce(t.Context(), 7)
+	if text, _ := os.ReadFile(seen); err != nil || !strings.HasPrefix(string(text), "sh\x00") || strings.Contains(string(text), "MARKED") {
+		t.Errorf("%.200q, %v", text, err)
 	}
 }

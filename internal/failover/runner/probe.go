@@ -3,6 +3,7 @@ package runner
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -68,19 +69,50 @@ func probe(ctx context.Context, check string) error {
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, check, nil)
 	if err != nil {
-		return err
+		return withoutURL(err)
 	}
 	direct := http.Client{
-		Transport:     &http.Transport{DisableKeepAlives: true, DialContext: dialHost},
+		Transport:     &http.Transport{DisableKeepAlives: true, DialContext: dialServer},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	answer, err := direct.Do(request)
 	if err != nil {
-		return err
+		return withoutURL(err)
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode >= http.StatusBadRequest {
-		return fmt.Errorf("%s answers %s", u.Redacted(), answer.Status)
+		return fmt.Errorf("%s answers %d %s", u.Host, answer.StatusCode, http.StatusText(answer.StatusCode))
 	}
 	return nil
+}
+
+// withoutURL returns the cause of a failed request, if that is known to name no more than the host. Other errors of
+// package http quote the URL, or an answer that may repeat it.
+func withoutURL(err error) error {
+	if cause, is := errors.AsType[dialError](err); is {
+		return cause.error
+	}
+	if cause, is := errors.AsType[*net.OpError](err); is {
+		return cause
+	}
+	if cause, is := errors.AsType[*tls.CertificateVerificationError](err); is {
+		return cause
+	}
+	for _, cause := range []error{context.DeadlineExceeded, context.Canceled, http.ErrSchemeMismatch} {
+		if errors.Is(err, cause) {
+			return cause
+		}
+	}
+	return errors.New("the server gives no valid HTTP answer")
+}
+
+// dialError is a failure to find or reach a host.
+type dialError struct{ error }
+
+func dialServer(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := dialHost(ctx, network, address)
+	if err != nil {
+		return nil, dialError{err}
+	}
+	return conn, nil
 }

@@ -1,12 +1,12 @@
 package runner
 
 import (
-	"os/exec"
 	"syscall"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/reason"
+	"github.com/edgeraft/edgeraft/internal/sys/executable"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -93,7 +93,7 @@ func (o Options) startWorkload(token uint64, until raft.Time) (Process, error) {
 		return o.Workload.Start(token, until)
 	}
 	// The guard would turn this error into the exit code of a shell, which only a single run passes on.
-	if _, err := exec.LookPath(o.Command[0]); err != nil && o.Restart {
+	if _, err := executable.Find(o.Command[0]); err != nil && o.Restart {
 		return nil, err
 	}
 	return o.startProgram(token, until)

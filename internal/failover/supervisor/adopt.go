@@ -167,5 +167,5 @@ func acceptSum(name, sum string) error {
 	if err := smallfile.Replace(failover.AcceptedFile(name), text); err != nil {
 		return fmt.Errorf("store the accepted definition: %w", err)
 	}
-	return os.Chmod(failover.AcceptedFile(name), 0o644) // the agent reads it
+	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/fence"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
 	"github.com/edgeraft/edgeraft/internal/failover/systemd"
@@ -63,6 +64,9 @@ func supervise(name string) error {
 	w, err := openWorkload(name)
 	if err != nil {
 		return err
+	}
+	if err := failover.Root("").HideAccepted(name); err != nil {
+		logf("all users may read the definition with its check: %v", err)
 	}
 	if w.ungated != nil {
 		logf("after the loss of its lease, the packets of the service cannot be dropped: %v", w.ungated)

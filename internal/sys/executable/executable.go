@@ -31,7 +31,7 @@ func head(path string) string {
 func Find(name string) (string, error) {
 	path, err := exec.LookPath(name)
 	if err != nil {
-		return "", fmt.Errorf("cannot start %q: %w", name, rootCause(err))
+		return "", fmt.Errorf("cannot start %q: %w", firstWord(name), rootCause(err))
 	}
 	line, _, _ := strings.Cut(head(path), "\n")
 	if strings.HasPrefix(line, "\ufeff#!") {
@@ -71,6 +71,14 @@ func Start(command []string, start func(path string, argv []string) error) error
 		return fmt.Errorf("cannot start %q: %w", command[0], rootCause(err))
 	}
 	return nil
+}
+
+// firstWord keeps a command line that was quoted as one name out of the status, because it may have a password.
+func firstWord(name string) string {
+	if i := strings.IndexAny(name, " \t\n"); i >= 0 {
+		return name[:i] + " ..."
+	}
+	return name
 }
 
 // rootCause strips the wrappers, which repeat the path.
