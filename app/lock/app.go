@@ -63,6 +63,15 @@ func (a *App) SnapshotHead() []byte {
 	return own.encode()
 }
 
+// BackupHead is SnapshotHead without the settings. Adopt ignores them, and a service's check in them is only for
+// root, whereas other users may take a backup.
+func (a *App) BackupHead() []byte {
+	a.mu.RLock()
+	own := stored{Level: a.level, Locks: a.locks}
+	a.mu.RUnlock()
+	return own.encode()
+}
+
 // Restore replaces the whole state by the state in a Snapshot. After an error the state is
 // unchanged.
 func (a *App) Restore(data []byte) error {

@@ -97,3 +97,12 @@ func TestLargestStateFitsOneRecord(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestBackupHasNoSettings(t *testing.T) {
+	l := newLog(t)
+	l.store("service/wiki", "MARKED", 0)
+	backup := append(l.app.BackupHead(), l.app.inner.Snapshot()...)
+	if err := l.app.Adopt(backup, 0, l.last); err != nil || strings.Contains(string(backup), "MARKED") || len(l.app.Settings()) != 1 {
+		t.Errorf("%q, %v, %v", backup, err, l.app.Settings())
+	}
+}

@@ -99,7 +99,7 @@ func TestSyncedFolders(t *testing.T) {
 			_, err := os.Stat(filepath.Join(a.Dir, "then"))
 			return err
 		})
-		t.Logf("%s: %d files, %d versions that lost", a.Name(), len(folderContent(c, a, false)), len(folderContent(c, a, true)))
+		t.Logf("%s: %d files, %d versions aside", a.Name(), len(folderContent(c, a, false)), len(folderContent(c, a, true)))
 	}
 }
 

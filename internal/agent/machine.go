@@ -38,10 +38,11 @@ func (m *machine) Snapshot() []byte {
 	return m.store.SharedSnapshot(slices.Concat(m.SnapshotHead(), m.locks.SnapshotHead(), m.objects.SnapshotHead()))
 }
 
-// Backup is envelope.App.Backup.
+// Backup is envelope.App.Backup without the definitions of services.
 func (m *machine) Backup() []byte {
+	head := slices.Concat(m.BackupHead(), m.locks.BackupHead())
 	if m.store == nil {
-		return m.App.Backup()
+		return append(head, m.objects.Snapshot()...)
 	}
-	return m.store.SnapshotAfter(slices.Concat(m.BackupHead(), m.locks.SnapshotHead(), m.objects.SnapshotHead()))
+	return m.store.SnapshotAfter(append(head, m.objects.SnapshotHead()...))
 }
