@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"archive/tar"
 	"bytes"
 	"compress/gzip"
 	"errors"
@@ -42,5 +43,28 @@ func TestOriginKnowsOnlyItsWholeExports(t *testing.T) {
 		if got := own.HasWritten(io.NewSectionReader(bytes.NewReader(c.file), 0, int64(len(c.file)))); got != c.isOwn {
 			t.Errorf("%s: %v", name, got)
 		}
+	}
+}
+
+func TestExportWithoutOriginIsReadButNotKnown(t *testing.T) {
+	var out bytes.Buffer
+	w := tar.NewWriter(&out)
+	for _, h := range []*tar.Header{
+		{Typeflag: tar.TypeDir, Name: "srv/app", Mode: 0o755, PAXRecords: map[string]string{"comment": "edgeraft export"}},
+		{Typeflag: tar.TypeReg, Name: "srv/app/db", Mode: 0o644},
+		{Typeflag: tar.TypeDir, Name: "srv/app", Mode: 0o755, PAXRecords: map[string]string{"comment": "end of edgeraft export"}},
+	} {
+		if err := w.WriteHeader(h); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := unpack(out.Bytes(), folders); err != nil {
+		t.Error(err)
+	}
+	if (Origin{}).HasWritten(io.NewSectionReader(bytes.NewReader(out.Bytes()), 0, int64(out.Len()))) {
+		t.Error("it would be replaced")
 	}
 }
