@@ -61,6 +61,14 @@ func BrokerAddress(text string) string {
 	return b.address
 }
 
+// SameBroker reports whether two valid URLs have the same scheme, host and port. It resolves no names.
+func SameBroker(one, other string) bool {
+	a, errA := parseBroker(one)
+	b, errB := parseBroker(other)
+	sameScheme := a.tls == b.tls && (a.web == nil) == (b.web == nil)
+	return errA == nil && errB == nil && sameScheme && strings.EqualFold(a.address, b.address)
+}
+
 // parseBroker never quotes the text: any part of a mistyped URL may be a password.
 func parseBroker(text string) (broker, error) {
 	rest, login := parse.Login(text)

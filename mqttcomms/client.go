@@ -121,8 +121,12 @@ func (a Access) logIn(ctx context.Context, c *client, b broker, packet *paho.Con
 // refusedLogin names the settings that a person may have to correct.
 func (a Access) refusedLogin(ack *paho.Connack) refusal {
 	r := connectRefusal(ack)
-	if loginFault(r.code) == FaultLogin {
-		r.settings = cmp.Or(a.LoginSettings, "mqtt.user, mqtt.password_file")
+	if loginFault(r.code) != FaultLogin {
+		return r
+	}
+	r.settings = cmp.Or(a.LoginSettings, "mqtt.user, mqtt.password_file")
+	if a.User == "" {
+		r.settings = "the settings have no login for this broker; set " + r.settings
 	}
 	return r
 }

@@ -17,12 +17,11 @@ const topicBridge = "bridge"
 type brokerTasks struct {
 	homeAssistant *bridge.HomeAssistant
 	bridge        *bridge.Bridge
-	exposedBy     []string // see health.Device.PasswordExposedBy
 }
 
 func newBrokerTasks(a *agent) brokerTasks {
 	cfg := &a.cfg
-	t := brokerTasks{exposedBy: cfg.PasswordExposedBy()}
+	var t brokerTasks
 	// The settings are valid, so an error means that no broker is set.
 	if access, err := cfg.HomeAssistantAccess(); err == nil {
 		t.homeAssistant = bridge.NewHomeAssistant(access, cfg.Cluster, a.log)
@@ -77,7 +76,6 @@ func (t brokerTasks) update(s api.Status, recent func() []string) {
 }
 
 func (t brokerTasks) fill(f *health.Facts, leading bool) {
-	f.Device.PasswordExposedBy = t.exposedBy
 	if t.homeAssistant != nil && leading {
 		f.Device.HomeAssistantError = t.homeAssistant.Problem()
 	}

@@ -3,16 +3,12 @@ package config
 import (
 	"errors"
 	"fmt"
-	"net"
-	"net/netip"
 	"regexp"
-	"slices"
-	"strings"
 
 	"github.com/edgeraft/edgeraft/mqttcomms"
 )
 
-// Login is the login of Home Assistant's publisher or of the bridge. Without a user, another one applies.
+// Login is the login of Home Assistant's publisher or of the bridge. Without a user, another login for the same broker applies.
 type Login struct {
 	User         string
 	PasswordFile string
@@ -44,36 +40,6 @@ func checkHomeUser(c *Config) error {
 func checkHomePassword(c *Config) error   { return checkOptionalPath(c.HomeAssistantLogin.PasswordFile) }
 func checkBridgeUser(c *Config) error     { return c.Bridge.Login.checkUser("bridge.password_file") }
 func checkBridgePassword(c *Config) error { return checkOptionalPath(c.Bridge.Login.PasswordFile) }
-
-// PasswordExposedBy returns the settings whose broker gets the password for a broker with TLS in plain text.
-func (c *Config) PasswordExposedBy() (keys []string) {
-	if a, err := c.HomeAssistantAccess(); err == nil && c.exposesPassword(a) {
-		keys = append(keys, "home_assistant")
-	}
-	if a, err := c.BridgeAccess(); err == nil && c.Bridge.Broker != "" && c.Bridge.Any() && c.exposesPassword(a) {
-		keys = append(keys, "bridge.broker")
-	}
-	return keys
-}
-
-func (c *Config) exposesPassword(a mqttcomms.Access) bool {
-	broker := a.Brokers[0]
-	inherited := a.PasswordFile != "" && a.PasswordFile == c.MQTT.PasswordFile
-	isSame := func(other string) bool { return mqttcomms.BrokerAddress(other) == mqttcomms.BrokerAddress(broker) }
-	meantForTLS := slices.ContainsFunc(c.MQTT.Brokers, hasTLS) && !slices.ContainsFunc(c.MQTT.Brokers, isSame)
-	return inherited && meantForTLS && !hasTLS(broker) && !isOnThisDevice(broker)
-}
-
-func hasTLS(broker string) bool {
-	scheme, _, _ := strings.Cut(strings.ToLower(broker), "://")
-	return scheme == "mqtts" || scheme == "wss"
-}
-
-func isOnThisDevice(broker string) bool {
-	host, _, _ := net.SplitHostPort(mqttcomms.BrokerAddress(broker)) // the URL is valid
-	address, _ := netip.ParseAddr(host)
-	return host == "localhost" || address.IsLoopback()
-}
 
 var secondURL = regexp.MustCompile(`(?i)://.*[,;\s](mqtts?|wss?)://`)
 

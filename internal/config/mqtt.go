@@ -62,16 +62,22 @@ func (c *Config) followHeartbeat(origins map[string]string) {
 }
 
 // HomeAssistantAccess returns the address and the credentials of Home Assistant's broker. The login is that of
-// its own settings, or else that in the URL, or else that of [mqtt]. Errors do not contain the password.
+// its own settings, or else that in the URL, or else that of [mqtt] if the broker is one of mqtt.brokers.
+// Errors do not contain the password.
 func (c *Config) HomeAssistantAccess() (mqttcomms.Access, error) {
 	a, err := c.accessAt(c.HomeAssistant)
 	return c.HomeAssistantLogin.replace(a, "home_assistant_user, home_assistant_password_file"), err
 }
 
+// accessAt keeps the client certificate for every broker, because TLS gives a broker nothing with which it could log in elsewhere.
 func (c *Config) accessAt(url string) (mqttcomms.Access, error) {
 	a := c.MQTT.Access
 	broker, login := parse.Login(url)
 	a.Brokers = []string{broker}
+	if !slices.ContainsFunc(c.MQTT.Brokers, func(own string) bool { return mqttcomms.SameBroker(own, broker) }) {
+		a.User = ""
+		a.PasswordFile = ""
+	}
 	if login != nil {
 		a.User = login.Username()
 		a.Password, _ = login.Password()

@@ -12,7 +12,8 @@ func TestHomeAssistantAccess(t *testing.T) {
 	const inURL = "the login in its URL"
 	c := Config{MQTT: MQTTConfig{Access: mqttcomms.Access{Brokers: []string{"mqtt://other"}, User: "edgeraft", PasswordFile: "/p", CAFile: "/ca"}}}
 	for url, want := range map[string]mqttcomms.Access{
-		"mqtt://ha":              {Brokers: []string{"mqtt://ha"}, User: "edgeraft", PasswordFile: "/p", CAFile: "/ca"},
+		"mqtt://other":           {Brokers: []string{"mqtt://other"}, User: "edgeraft", PasswordFile: "/p", CAFile: "/ca"},
+		"mqtt://ha":              {Brokers: []string{"mqtt://ha"}, LoginSettings: "home_assistant_user, home_assistant_password_file", CAFile: "/ca"},
 		"mqtts://me:a%20b@ha:99": {Brokers: []string{"mqtts://ha:99"}, User: "me", Password: "a b", LoginSettings: inURL, CAFile: "/ca"},
 		"mqtt://me:sec%ret@ha":   {Brokers: []string{"mqtt://ha"}, User: "me", Password: "sec%ret", LoginSettings: inURL, CAFile: "/ca"},
 		"mqtt://me@ha":           {Brokers: []string{"mqtt://ha"}, User: "me", LoginSettings: inURL, CAFile: "/ca"},

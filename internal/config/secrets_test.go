@@ -41,36 +41,35 @@ func TestOneURLForOneBroker(t *testing.T) {
 	}
 }
 
-func TestLoginsAtBrokers(t *testing.T) {
-	const transport = "mqtt.brokers = ['mqtts://far']\nmqtt.user = 'raft'\nmqtt.password_file = '/raft'\nbridge.propose = true\n"
+func TestALoginGoesOnlyToItsBroker(t *testing.T) {
+	const common = "mqtt.user = 'raft'\nmqtt.password_file = '/raft'\nbridge.propose = true\n"
+	const far = "mqtt.brokers = ['mqtts://first', 'mqtts://far']\n"
 	const ownHome = "home_assistant_user = 'home'\nhome_assistant_password_file = '/home'\n"
 	const ownBridge = "bridge.user = 'bridge'\nbridge.password_file = '/bridge'\n"
-	for text, want := range map[string]string{ // the logins of Home Assistant and the bridge, and the exposed settings
-		"home_assistant = 'mqtt://h'":                                       "raft/raft raft/raft [home_assistant]",
-		"home_assistant = 'mqtts://h'\nbridge.broker = 'ws://h'":            "raft/raft raft/raft [bridge.broker]",
-		"home_assistant = 'mqtt://localhost'\nbridge.broker = 'ws://[::1]'": "raft/raft raft/raft []",
-		"home_assistant = 'mqtt://@h'\nbridge.broker = 'mqtt://u:p@h'":      " up []",
-		ownHome + "home_assistant = 'mqtt://h'":                             "home/home home/home []",
-		ownHome + "home_assistant = 'mqtt://h'\nbridge.broker = 'mqtt://i'": "home/home raft/raft [bridge.broker]",
-		ownBridge + "home_assistant = 'mqtt://u:p@h'":                       "up bridge/bridge []",
+	for name, c := range map[string]struct{ text, home, bridge string }{
+		"the same broker":           {far + "home_assistant = 'mqtts://far'", "raft/raft", "raft/raft"},
+		"another spelling":          {far + "home_assistant = 'mqtts://FAR:8883/'", "raft/raft", "raft/raft"},
+		"another host":              {far + "home_assistant = 'mqtts://h'\nbridge.broker = 'mqtt://localhost'", "", ""},
+		"another port":              {far + "home_assistant = 'mqtts://far:8884'", "", ""},
+		"another scheme":            {far + "home_assistant = 'mqtt://far:8883'\nbridge.broker = 'wss://far:8883'", "", ""},
+		"no mqtt.brokers":           {"home_assistant = 'mqtt://h'", "", ""},
+		"logins in the URLs":        {far + "home_assistant = 'mqtts://@far'\nbridge.broker = 'mqtts://u:p@far'", "", "up"},
+		"the bridge follows":        {far + ownHome + "home_assistant = 'mqtt://h'", "home/home", "home/home"},
+		"the bridge goes elsewhere": {far + ownHome + "home_assistant = 'mqtt://h'\nbridge.broker = 'mqtt://i'", "home/home", ""},
+		"the bridge's own login":    {far + ownBridge + "home_assistant = 'mqtt://u:p@h'", "up", "bridge/bridge"},
 	} {
-		c, _, err := Load(Source{Host: userHost(t), File: writeConfig(t, transport+text)})
+		loaded, _, err := Load(Source{Host: userHost(t), File: writeConfig(t, common+c.text)})
 		if err != nil {
-			t.Fatalf("%s: %v", text, err)
+			t.Fatalf("%s: %v", name, err)
 		}
-		home, _ := c.HomeAssistantAccess()
-		bridge, _ := c.BridgeAccess()
-		got := fmt.Sprint(home.User+home.Password+home.PasswordFile, " ", bridge.User+bridge.Password+bridge.PasswordFile, " ", c.PasswordExposedBy())
-		if got != want {
-			t.Errorf("%s: %q, want %q", text, got, want)
+		home, _ := loaded.HomeAssistantAccess()
+		bridge, _ := loaded.BridgeAccess()
+		if home.User+home.Password+home.PasswordFile != c.home || bridge.User+bridge.Password+bridge.PasswordFile != c.bridge {
+			t.Errorf("%s: Home Assistant has %+v, and the bridge %+v", name, home, bridge)
 		}
-		names := map[string]string{"home": "home_assistant_user", "bridge": "bridge.user", "u": "URL"}
+		names := map[string]string{"home": "home_assistant_user", "bridge": "bridge.user", "": "bridge.user", "u": "URL"}
 		if !strings.Contains(bridge.LoginSettings, names[bridge.User]) || (bridge.User == "raft") != (bridge.LoginSettings == "") {
-			t.Errorf("%s: the login of %s is said to be in %q", text, bridge.User, bridge.LoginSettings)
-		}
-		c.MQTT.Brokers = nil // then the password is for this broker alone
-		if got := c.PasswordExposedBy(); got != nil {
-			t.Errorf("%s, without mqtt.brokers: %v", text, got)
+			t.Errorf("%s: the login of %q is said to be in %q", name, bridge.User, bridge.LoginSettings)
 		}
 	}
 	if _, _, err := Load(Source{Host: userHost(t), File: writeConfig(t, "bridge.password_file = '/p'")}); !strings.Contains(fmt.Sprint(err), "bridge.user") {

@@ -40,7 +40,11 @@ func logIn(ctx context.Context, s Subject, check string, access mqttcomms.Access
 	f := brokerFinding(x, Subject{asOwner: lookAt(s.DataDir).uid == os.Geteuid()}, x.Err.Error())
 	f.Check = check
 	f.Remedy = strings.ReplaceAll(f.Remedy, "mqtt.brokers", check)
-	if x.Fault == mqttcomms.FaultLogin && (access.PasswordFile == "" || access.LoginSettings != "") {
+	switch {
+	case x.Fault != mqttcomms.FaultLogin:
+	case access.User == "":
+		f = f.do("set %s; then type:", access.LoginSettings).typing("sudo systemctl restart edgeraft")
+	case access.PasswordFile == "" || access.LoginSettings != "":
 		f = f.do("correct the user and the password for %s; on the broker's host a password is set with:", check)
 	}
 	return []Finding{f}

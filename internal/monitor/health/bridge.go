@@ -37,11 +37,3 @@ func bridgeDiffers(f *Facts) []found {
 		next:   "sudo systemctl restart edgeraft   (after the change)",
 	}}
 }
-
-func passwordExposed(f *Facts) []found {
-	keys := f.Device.PasswordExposedBy
-	return f.when(len(keys) > 0, f.self()+" sends the password of a TLS broker without encryption.",
-		"The broker of "+list(keys)+" has no TLS and no login of its own, so it gets mqtt.password_file whenever this device leads. "+
-			"Set home_assistant_user or bridge.user, or write mqtt://@HOST for no login. Then change that password.",
-		"sudo systemctl restart edgeraft   (after the change)")
-}
