@@ -63,7 +63,7 @@ func TestBridgeRequestsTakeEffectOnce(t *testing.T) {
 	}
 
 	// Another client counts its requests from the same number.
-	b.run("", "mosquitto_rr", "-q", "1", "-t", below+"set/house/pump", "-m", "ON", "-e", "replies/other", "-D", "publish", "correlation-data", "one")
+	b.run("", "mosquitto_rr", "-q", "1", "-t", below+"set/house/pump", "-m", "ON", "-e", below+"reply/other", "-D", "publish", "correlation-data", "one")
 	if got := a.Must("get", "house/pump"); got != "ON" {
 		t.Errorf("after the request of another client, the key is %q", got)
 	}
@@ -106,7 +106,7 @@ func TestBridgeCountsFloodsAndLargeMessages(t *testing.T) {
 	padding := slices.Repeat([]string{"-D", "publish", "user-property", "pad", strings.Repeat("p", 50_000)}, 3)
 	value := strings.Repeat("y", limit)
 	b.publish("kv/house/large", "false", append([]string{"-V", "5", "-r"}, padding...)...)
-	request := []string{"mosquitto_rr", "-q", "1", "-t", below + "set/house/padded", "-m", value, "-e", "replies/test"}
+	request := []string{"mosquitto_rr", "-q", "1", "-t", below + "set/house/padded", "-m", value, "-e", below + "reply/test"}
 	if got := b.run("", append(request, padding...)...); !strings.HasPrefix(got, `{"index":`) {
 		t.Errorf("the response is %s", got)
 	}

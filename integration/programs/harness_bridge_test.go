@@ -96,7 +96,7 @@ func (b *bridged) publish(topic, payload string, flags ...string) {
 // ask sends a request with MQTT 5, and returns the response. The correlation data may be "".
 func (b *bridged) ask(topic, payload, correlation string) string {
 	b.T.Helper()
-	args := []string{"mosquitto_rr", "-q", "1", "-t", below + topic, "-m", payload, "-e", "replies/test"}
+	args := []string{"mosquitto_rr", "-q", "1", "-t", below + topic, "-m", payload, "-e", below + "reply/test"}
 	if correlation != "" {
 		args = append(args, "-D", "publish", "correlation-data", correlation)
 	}

@@ -31,12 +31,13 @@ func readRequest(cfg *Config, m *mqttcomms.Message) *request {
 	if m.Retain && len(m.Payload) == 0 {
 		return r // a probe, or a client clears its retained request
 	}
-	level, rest := topics{cfg.Cluster}.split(m.Topic)
+	own := topics{cfg.Cluster}
+	level, rest := own.split(m.Topic)
 	r.level = level
-	r.respond = m.ResponseTopic != "" && mayRespondAt(m.ResponseTopic)
+	r.respond = own.mayRespondAt(m.ResponseTopic)
 	switch {
 	case m.ResponseTopic != "" && !r.respond:
-		r.refusal = refuse(api.CodeBadRequest, "the response topic is invalid, or belongs to edgeraft; choose another one")
+		r.refusal = refuse(api.CodeBadRequest, "the bridge does not answer at %.200q; give the client a response topic such as %sNAME", m.ResponseTopic, own.replies())
 	case m.Cut || len(m.Payload) > cfg.MaxValue:
 		r.refusal = refuse(api.CodeTooLarge, "the message has more than %d bytes (limits.command_bytes)", cfg.MaxValue)
 	case level != levelPropose:

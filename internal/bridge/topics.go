@@ -3,7 +3,6 @@ package bridge
 import (
 	"fmt"
 	"net/url"
-	"slices"
 	"strings"
 	"unicode"
 )
@@ -20,6 +19,7 @@ const (
 	levelPropose  = "propose"
 	levelCommands = "commands"
 	levelBridge   = "bridge"
+	levelReply    = "reply"
 )
 
 // The topics of the probes that measure the way to the broker and back.
@@ -29,9 +29,6 @@ const (
 	echoCheck    = levelBridge + "/echo-3"
 )
 
-// takenLevels adds those of HomeAssistant and of package mqttcomms.
-var takenLevels = []string{levelKeys, levelSet, levelDelete, levelPropose, levelCommands, levelBridge, "home", "n", "p", "all"}
-
 // topics are the topics of a cluster.
 type topics struct{ cluster string }
 
@@ -39,6 +36,7 @@ func (t topics) of(level string) string { return "edgeraft/" + t.cluster + "/" +
 func (t topics) key(key string) string  { return t.of(levelKeys) + "/" + escape(key) }
 func (t topics) allKeys() string        { return t.of(levelKeys) + "/#" }
 func (t topics) state() string          { return t.of(levelBridge) }
+func (t topics) replies() string        { return t.of(levelReply) + "/" }
 func (t topics) position() string       { return t.state() + "/position" }
 
 // split returns the first level of a topic of the cluster, and the rest. Both are "" for any other topic.
@@ -85,13 +83,9 @@ func unescape(text string) (string, error) {
 	return key, nil
 }
 
-// mayRespondAt reports whether a response may go to a topic that a client has chosen. The broker would
-// disconnect the bridge for an invalid topic, and at a topic of edgeraft the response would count as a
-// value or a request.
-func mayRespondAt(topic string) bool {
-	levels := strings.Split(topic, "/")
-	if len(levels) > maxSlashes || topic[0] == '$' || strings.ContainsFunc(topic, func(r rune) bool { return !fitsTopic(r) }) {
-		return false
-	}
-	return len(levels) < 3 || levels[0] != "edgeraft" || !slices.Contains(takenLevels, levels[2])
+// mayRespondAt reports whether a response may go to a topic that a client has chosen. Outside of reply/, the client
+// would publish with the bridge's rights at the broker. For an invalid topic, the broker would disconnect the bridge.
+func (t topics) mayRespondAt(topic string) bool {
+	isValid := strings.Count(topic, "/") < maxSlashes && !strings.ContainsFunc(topic, func(r rune) bool { return !fitsTopic(r) })
+	return isValid && strings.HasPrefix(topic, t.replies())
 }

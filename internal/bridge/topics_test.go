@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/mqttcomms"
 )
 
 func TestEveryKeyHasATopicOfItsOwn(t *testing.T) {
@@ -27,14 +29,17 @@ func TestEveryKeyHasATopicOfItsOwn(t *testing.T) {
 	}
 }
 
-func TestResponsesStayOutOfOwnTopics(t *testing.T) {
-	for topic, want := range map[string]bool{
-		"replies/a": true, "edgeraft/default/reply/a": true, "edgeraft": true,
-		"edgeraft/default/set/house/pump": false, "edgeraft/other/kv/a": false, "edgeraft/default/bridge": false, "edgeraft/default/n/a": false,
-		"a/#": false, "a/+/b": false, "a\nb": false, "$SYS/a": false, strings.Repeat("/", 300): false,
+func TestResponsesGoOnlyBelowReply(t *testing.T) {
+	const reply = "edgeraft/default/reply/"
+	cfg := &Config{Cluster: "default", Propose: true}
+	for topic, allowed := range map[string]bool{
+		reply + "a": true, reply + "a/b": true,
+		"zigbee2mqtt/lock/set": false, "edgeraft/other/reply/a": false, "edgeraft/default/reply2/a": false, "edgeraft/default/set/house/pump": false,
+		reply + "#": false, reply + "+/b": false, reply + "a\nb": false, reply + strings.Repeat("/", 300): false,
 	} {
-		if mayRespondAt(topic) != want {
-			t.Errorf("%q: want %t", topic, want)
+		r := readRequest(cfg, &mqttcomms.Message{Topic: "edgeraft/default/propose", ResponseTopic: topic})
+		if r.respond != allowed || (r.refusal == nil) != allowed || (!allowed && !strings.Contains(r.refusal.Message, reply+"NAME")) {
+			t.Errorf("%q: responds %t, with the refusal %v", topic, r.respond, r.refusal)
 		}
 	}
 }
