@@ -182,7 +182,7 @@ func TestTakenOver(t *testing.T) {
 	awaitConnected(t, first)
 	second := startDevice(t, b.url, alice)
 	awaitConnected(t, second)
-	awaitDisconnected(t, first, "another client took over this device's identity")
+	awaitDisconnected(t, first, "another client has connected with the same client ID")
 	<-time.After(time.Second) // much less than takenOverBackoff
 	if s := second.Status(); !s.Connected {
 		t.Errorf("the second device lost its connection: %+v", s)

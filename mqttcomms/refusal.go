@@ -40,7 +40,7 @@ var reasons = map[byte]string{
 	codeBanned:        "this device is banned there",
 	0x8B:              "it shuts down",
 	0x8D:              "it received nothing from this device for too long",
-	codeTakenOver:     "another client took over this device's identity: do two devices run from copies of one card, or two agents from one data directory?",
+	codeTakenOver:     "another client has connected with the same client ID",
 	codeBadFilter:     "it does not accept the topic filter",
 	codeBadTopic:      "it does not accept the topic",
 	codeTooLarge:      "a packet was too large for it",

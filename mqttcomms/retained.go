@@ -6,8 +6,6 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 const (
@@ -60,10 +58,6 @@ func (r *RetainedSet) Run(ctx context.Context, sets <-chan map[string]string) {
 		}
 		if want != nil {
 			want, err = r.connectAndServe(ctx, shared, want, sets)
-		}
-		if isTakenOver(err) { // another device publishes now, so a nil set should follow
-			clock.Sleep(ctx, jitter(takenOverBackoff))
-			return nil
 		}
 		return err
 	}

@@ -68,3 +68,49 @@ func TestRetainedSet(t *testing.T) {
 	sets <- first
 	awaitRetained(t, b, first)
 }
+
+// A deposed leader that wakes up takes the connection away from its successor. The embedded broker then sends
+// "session taken over", as Mosquitto 2.1 does.
+func TestRetainedSetReturnsAfterTakeover(t *testing.T) {
+	b := newBroker(t, "127.0.0.1:0", nil)
+	access := Access{Brokers: []string{b.url}}
+	var log lines
+	failures := make(chan error, 1)
+	r := RetainedSet{
+		Access: access, ClientID: "set", Available: "test/up", Filter: "test/own/+", Logger: slog.New(slog.NewTextHandler(&log, nil)),
+		Report: func(err error, _ bool) {
+			if err != nil && len(failures) == 0 {
+				failures <- err
+			}
+		},
+	}
+	sets := make(chan map[string]string, 1)
+	ended := make(chan struct{})
+	go func() { defer close(ended); r.Run(t.Context(), sets) }()
+	t.Cleanup(func() { <-ended })
+	first := map[string]string{"test/up": "online", "test/own/a": "1"}
+	sets <- first
+	awaitRetained(t, b, first)
+
+	other := SharedClient{Access: access, ClientID: r.ClientID, Will: "other"}
+	c, err := other.Connect(t.Context(), true, func(*Message) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close(false)
+	second := map[string]string{"test/up": "online", "test/own/a": "2"}
+	if err := <-c.Ended(); !isTakenOver(err) {
+		t.Fatalf("the other connection ends with %v", err)
+	}
+	sets <- second
+	awaitRetained(t, b, second)
+	// Retry reports what it handles, so this shows its short pause without a clock.
+	select {
+	case err := <-failures:
+		if !isTakenOver(err) || strings.Contains(err.Error(), "copies") || log.String() != "" {
+			t.Errorf("the takeover is reported as %q, and the log has %q", err, log.String())
+		}
+	default:
+		t.Error("the takeover had another pause than any lost connection")
+	}
+}

@@ -52,6 +52,9 @@ func (l *Link) run() {
 		}
 		lasted := time.Since(began)
 		stable := s != nil && lasted >= stableAfter
+		if isTakenOver(err) { // unlike that of a SharedClient, this client ID belongs to one device
+			err = fmt.Errorf("%w; do two devices run from copies of one card, or two agents from one data directory?", err)
+		}
 		l.setDisconnected(brokers[index], err, stable)
 		if stable {
 			pause = 0

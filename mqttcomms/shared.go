@@ -84,7 +84,8 @@ func (s *SharedClient) Retry(ctx context.Context, attempt func() error) {
 			pause = 0
 			out = outage{}
 		}
-		if out.mayLog(err.Error()) {
+		isHandover := isTakenOver(err) && pause == 0 // a change of the leader does that, but not again and again
+		if !isHandover && out.mayLog(err.Error()) {
 			s.Logger.Warn("could not publish to the MQTT broker; will retry", "broker", s.Access.Brokers[0], "error", err)
 		}
 		pause = nextBackoff(pause, maxBackoff)
