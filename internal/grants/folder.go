@@ -9,8 +9,6 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
-	"slices"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -171,34 +169,4 @@ func checkProtected(path string, forbidden fs.FileMode) error {
 		return fmt.Errorf("%s has mode %04o, which is open to other users; change it to %04o", path, mode, mode&^forbidden)
 	}
 	return nil
-}
-
-// groupID resolves the group of a grant. A number needs no entry in /etc/group, as for a container.
-func groupID(group string) (int, error) {
-	id := cmp.Or(group, "0")
-	if found, err := user.LookupGroup(group); err == nil {
-		id = found.Gid
-	}
-	gid, err := strconv.ParseUint(id, 10, 31)
-	if err != nil {
-		return 0, fmt.Errorf("there is no group %s; type: sudo groupadd --system %[1]s", group)
-	}
-	if admins, err := user.LookupGroup(account); err == nil && admins.Gid == strconv.FormatUint(gid, 10) {
-		return 0, fmt.Errorf("the group %s has all rights at the main socket; give the program a group of its own", account)
-	}
-	return int(gid), nil
-}
-
-// InMainGroup reports whether a user with these further groups may use the packaged agent's main socket.
-func InMainGroup(name string, further []string) bool {
-	main, err := user.LookupGroup(account)
-	if err != nil {
-		return false
-	}
-	var own []string
-	if found, err := user.Lookup(name); err == nil { // a user of DynamicUser= has no entry
-		own, _ = found.GroupIds() // LookupGroup has just read that file
-	}
-	groups := slices.Concat(own, further)
-	return slices.Contains(groups, main.Name) || slices.Contains(groups, main.Gid)
 }

@@ -185,7 +185,7 @@ func (s Store) save(grant access.Grant) error {
 	if err := grant.Validate(); err != nil {
 		return err
 	}
-	if _, err := groupID(grant.Group); err != nil {
+	if err := checkLimits(grant.Group); err != nil {
 		return err
 	}
 	before, _ := smallfile.Read(s.File(grant.Name), maxFileBytes) // a new grant has no file
