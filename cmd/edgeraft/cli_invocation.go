@@ -29,11 +29,14 @@ func (inv *invocation) configBy(load func(config.Source) (config.Config, map[str
 	if err == nil && origins["socket"] == "" && !inv.from.Host.Root {
 		packaged := inv.from
 		packaged.Host.Root = true
-		if p, _, packagedErr := load(packaged); !errors.Is(packagedErr, fs.ErrPermission) && meansPackaged(c, p) {
+		if p, _, packagedErr := load(packaged); meansPackaged(c, p) {
 			inv.from = packaged
 			c = p
 			err = packagedErr
 		}
+	}
+	if errors.Is(err, fs.ErrPermission) && inv.from.Host.Root {
+		err = fmt.Errorf("%w; use sudo, or type this and log in again: sudo usermod -aG edgeraft $USER", err)
 	}
 	if err != nil {
 		return config.Config{}, configError{err}

@@ -11,6 +11,7 @@ import (
 
 const (
 	addPumpGrant = "edgeraft access add pump --group pump --read house/ --write house/pump"
+	configFile   = "/etc/edgeraft/edgeraft.toml"
 	pumpSocket   = "/run/edgeraft-access/pump/edgeraft.sock"
 	pumpUnit     = `[Service]
 User=nobody
@@ -28,14 +29,41 @@ func TestLimitedSockets(t *testing.T) {
 		m.Put(deb, "/root/edgeraft.deb")
 		m.Write("/etc/systemd/system/pump.service", pumpUnit)
 	}
+	s.step("a password in an open file", s.exposePassword)
 	s.OnAll("dpkg --install /root/edgeraft.deb && groupadd --gid 4711 pump")
 	AwaitMembers(t, 3, s.Machines)
 	s.step("stopped parts outlast the upgrade", stoppedParts)
 	AwaitMembers(t, 3, s.Machines)
+	s.step("the upgrade hides the password", s.passwordIsHidden)
 	s.step("the folder decides", s.grantForGroup)
 	s.step("a container", s.grantForContainer)
 	s.step("a service", s.grantForService)
 	s.step("boot and purge", s.grantThroughBootAndPurge)
+}
+
+// exposePassword leaves a password in the package's file. The package does not mend any other file.
+func (s *Site) exposePassword() {
+	m := s.Machines[0]
+	m.Says(`echo 'bridge.broker = "mqtt://u:MARKED@127.0.0.1"' >>` + configFile)
+	m.Says("mv " + configFile + " /etc/own.toml && ln -s /etc/own.toml " + configFile)
+	m.refuses("dpkg --install /root/edgeraft.deb", "sudo chmod 640")
+	m.Says("mv /etc/own.toml " + configFile)
+}
+
+func (s *Site) passwordIsHidden() {
+	m := s.Machines[0]
+	const asNobody = "setpriv --reuid nobody --regid nogroup --clear-groups env HOME=/nonexistent "
+	m.Says("sed -i s/MARKED/MARKED2/ "+configFile+" && stat -c '%U %G %a' "+configFile, "root edgeraft 640")
+	m.refuses(asNobody+"cat "+configFile, "Permission denied")
+	for _, command := range []string{"status", "why", "doctor"} {
+		m.refuses(asNobody+"edgeraft "+command, "usermod -aG edgeraft")
+	}
+	m.Says("chmod 600 " + configFile + " && " + strings.Replace(asNobody, "nogroup", "edgeraft", 1) + "edgeraft put unread yes")
+	m.Says("chmod 644 " + configFile + " && ! systemctl restart edgeraft")
+	m.refuses("edgeraft why", "sudo chgrp edgeraft "+configFile+" && sudo chmod 640 "+configFile)
+	m.Says("! journalctl -u edgeraft | grep MARKED")
+	m.Says("chmod 640 " + configFile + " && systemctl restart edgeraft")
+	AwaitMembers(m.T, 3, s.Machines)
 }
 
 func (s *Site) grantForGroup() {
@@ -79,9 +107,12 @@ func (s *Site) grantForService() {
 	holder.Write("/etc/systemd/system/boss.service", "[Service]\nExecStart=/bin/sleep infinity\n")
 	holder.Says("edgeraft service add boss --access pump --dry-run", "boss.service runs as root")
 	holder.Write("/etc/systemd/system/member.service", "[Service]\nUser=member\nExecStart=/bin/sleep infinity\n")
-	holder.Says("useradd --system -G edgeraft member && edgeraft service add member --access pump --dry-run", "member.service has the group edgeraft")
+	holder.refuses("useradd --system -G edgeraft member && edgeraft service add member --access pump --dry-run", "member.service has the group edgeraft")
+	holder.refuses("edgeraft access add member --group member", "would limit nothing")
 	holder.Says("! edgeraft service add pump --access pump --dry-run 2>&1 | grep 'main socket'")
 	holder.Says("edgeraft service add pump --access pump")
+	holder.Write("/etc/systemd/system/former.service", "[Service]\nUser=nobody\nExecStart=/bin/sleep infinity\n")
+	holder.Says("edgeraft service add former --allow-socket && edgeraft service add former --allow-socket=false --access pump --dry-run")
 	holder.Soon("edgeraft get house/pump", holder.Name())
 	standby.refuses("edgeraft service add pump", "the grant pump is missing")
 	standby.Says(addPumpGrant + " --lock pump && edgeraft service add pump")

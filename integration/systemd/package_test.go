@@ -89,7 +89,7 @@ func (l *life) install() {
 		}
 		for path, want := range map[string]string{
 			"/run/edgeraft/edgeraft.sock": "660 edgeraft edgeraft", "/run/edgeraft": "755 edgeraft edgeraft",
-			"/var/lib/edgeraft": "700 edgeraft edgeraft", "/etc/edgeraft/edgeraft.toml": "644 root root",
+			"/var/lib/edgeraft": "700 edgeraft edgeraft", "/etc/edgeraft/edgeraft.toml": "640 root edgeraft",
 		} {
 			if got := m.must("stat", "--format", "%a %U %G", path); got != want {
 				l.t.Errorf("%s has mode and owner %s, want %s", path, got, want)

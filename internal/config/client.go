@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"strings"
@@ -12,8 +13,21 @@ var errSocketUnknown = errors.New("the agent's socket is unknown while that file
 
 // LoadForClient is Load for a command that needs only the socket. While that socket exists, an error in the text of
 // the file counts only if it may hide the setting socket. The other settings may be incomplete or invalid.
+//
+// A user who may not read the file gets the default socket. A named file belongs to another agent than that at the
+// default socket, so then the socket must be named, too.
 func LoadForClient(from Source) (Config, map[string]string, error) {
-	f := from.read()
+	return from.loadForClient(from.read())
+}
+
+func (from Source) loadForClient(f file) (Config, map[string]string, error) {
+	if errors.Is(f.err, fs.ErrPermission) {
+		c, origins, err := from.load(file{})
+		if from.namesFile() && origins["socket"] == "" {
+			err = errors.Join(err, fmt.Errorf("%w; use sudo, or name the agent's socket with --socket", f.err))
+		}
+		return c, origins, err
+	}
 	c, origins, err := from.load(f)
 	textIsWrong := err != nil && f.text != "" && from.apply(file{}).errs == nil
 	if !textIsWrong || checkSocket(&c) != nil {

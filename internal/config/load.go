@@ -44,6 +44,8 @@ func (from Source) Path() string {
 	return cmp.Or(from.File, from.Host.Env[envConfig], from.Host.ConfigFile())
 }
 
+func (from Source) namesFile() bool { return from.File != "" || from.Host.Env[envConfig] != "" }
+
 // Load builds the configuration from the defaults, the file, the environment and the flags. A later
 // source overrides an earlier one. The error lists all problems, each with its file and line, its
 // variable or its flag. The configuration is usable only if the error is nil. The map has the
@@ -63,6 +65,7 @@ func (from Source) apply(f file) *loader {
 	l := &loader{config: Default(from.Host), home: from.Host.Env["HOME"], origins: map[string]string{}}
 	l.fail(f.err)
 	l.readTOML(from.Path(), f.text)
+	l.refuseExposedPasswords(from.Path(), f.readers)
 	l.readEnv(from.Host.Env)
 	for _, s := range Accepted() {
 		if text, ok := from.Flags[s.Key]; ok {

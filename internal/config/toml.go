@@ -30,8 +30,9 @@ const maxFileProblems = 20
 
 // file is the result of reading the configuration file. A file that may be missing, and is, has no text.
 type file struct {
-	text string
-	err  error
+	text    string
+	readers readers
+	err     error
 }
 
 // read reads the configuration file. A missing file is an error only if a flag or a variable names it.
@@ -40,14 +41,17 @@ func (from Source) read() file {
 	if path == "" {
 		return file{}
 	}
-	wanted := from.File != "" || from.Host.Env[envConfig] != ""
 	f, err := os.Open(path)
-	if errors.Is(err, fs.ErrNotExist) && !wanted {
+	if errors.Is(err, fs.ErrNotExist) && !from.namesFile() {
 		return file{}
+	}
+	var info fs.FileInfo
+	if err == nil {
+		defer f.Close()
+		info, err = f.Stat()
 	}
 	var data []byte
 	if err == nil {
-		defer f.Close()
 		data, err = io.ReadAll(io.LimitReader(f, maxConfigFile+1))
 	}
 	switch {
@@ -56,7 +60,7 @@ func (from Source) read() file {
 	case len(data) > maxConfigFile:
 		return file{err: fmt.Errorf("read the configuration %s: it is larger than %d bytes; is it the right file?", path, maxConfigFile)}
 	}
-	return file{text: parse.Text(data)}
+	return file{text: parse.Text(data), readers: readersOf(info)}
 }
 
 // readTOML applies the text of a configuration file. path is for messages.
