@@ -48,7 +48,7 @@ type Node interface {
 	Init(ctx context.Context) (api.Setup, error)
 	// Join stores the key, and the device joins the cluster of that key.
 	Join(ctx context.Context, r api.JoinRequest) (api.Setup, error)
-	// Invite returns the invitation and admits new devices for at least the given time. Or it
+	// Invite returns the invitation and admits new devices for exactly the given time. Or it
 	// replaces the invitation of a device that finds no leader.
 	Invite(ctx context.Context, r api.InvitationRequest) (api.Invitation, error)
 	// ChangeMember adds, promotes, demotes or removes a member.

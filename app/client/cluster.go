@@ -102,7 +102,7 @@ func (c *Client) Recover(ctx context.Context, r api.RecoverRequest) (api.Recover
 	return ask[api.Recovered](ctx, c, call{method: http.MethodPost, path: "/v1/recover", json: r})
 }
 
-// Invite returns the invitation and admits new devices for the given time.
+// Invite returns the invitation and admits new devices for the given time, and no longer. 0 leaves the time as it is.
 func (c *Client) Invite(ctx context.Context, open time.Duration) (api.Invitation, error) {
 	return ask[api.Invitation](ctx, c, call{method: http.MethodPost, path: "/v1/invitation", json: api.InvitationRequest{OpenMS: open.Milliseconds()}})
 }

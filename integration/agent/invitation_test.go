@@ -1,11 +1,13 @@
 package agent
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/harness"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/test/clustertest"
@@ -130,4 +132,38 @@ func TestInvitationOutlastsTheDatabase(t *testing.T) {
 	if text, err := os.ReadFile(a.Path("cluster.key")); string(text) != "some other secret" {
 		t.Errorf("a file without an invitation was changed to %q: %v", text, err)
 	}
+}
+
+// A follower shortens the time in the cluster's first hour, and the leader obeys.
+func TestInviteForShortensTheTime(t *testing.T) {
+	t.Parallel()
+	net := lab.New(t, 3)
+	leader := harness.NewAgent(t, net, 1)
+	follower := harness.NewAgent(t, net, 2)
+	leader.Start()
+	key := clustertest.Init(t, leader).Key
+	clustertest.Join(t, follower, key)
+	follower.Start()
+	follower.Must("status", "--wait", "2m", "--until", "member")
+	openFor := func(args ...string) time.Duration {
+		var invitation api.Invitation
+		if err := json.Unmarshal([]byte(follower.Must(append([]string{"invite", "--json"}, args...)...)), &invitation); err != nil {
+			t.Fatal(err)
+		}
+		return time.Duration(invitation.OpenMS) * time.Millisecond
+	}
+	if got := openFor(); got <= 15*time.Minute {
+		t.Errorf("a plain invite has shortened the first hour to %v", got)
+	}
+	openFor("--for", "14d")
+	if got := openFor("--for", "1ms"); got > time.Millisecond {
+		t.Errorf("devices may join for %v", got)
+	}
+
+	late := harness.NewAgent(t, net, 3)
+	clustertest.Join(t, late, key)
+	late.Start()
+	leader.AwaitFinding("wants_to_join", late.Name())
+	openFor()
+	late.Must("status", "--wait", "2m", "--until", "member")
 }

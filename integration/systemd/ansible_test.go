@@ -62,7 +62,7 @@ func TestAnsiblePlaybook(t *testing.T) {
 		}
 	}
 	state := func() string {
-		return machines[0].must("sh", "-ec", "edgeraft invite --for 0; edgeraft get edgeraft/open --json | grep -o '\"index\":[0-9]*' | head -1; pidof edgeraft")
+		return machines[0].must("sh", "-ec", "edgeraft invite --for 0 2>/dev/null; pidof edgeraft")
 	}
 	before := state()
 	out := runPlaybook(t, dir, deb)

@@ -15,7 +15,8 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// openAfterFounding is the age of a cluster up to which new devices may join by themselves.
+// openAfterFounding is the age of a cluster up to which new devices may join by themselves, unless an
+// invitation has set another time.
 const openAfterFounding = time.Hour
 
 // removalWait is how long ShutOut waits for the removal from the configuration: about two
@@ -25,15 +26,39 @@ const removalWait = 5 * time.Second
 // openKey is a key that exists while new devices may join. It expires by itself.
 const openKey = "edgeraft/open"
 
+// openSetKey says that openKey has replaced the time of openAfterFounding. It expires after that time.
+const openSetKey = "edgeraft/open-set"
+
 // mayJoin reports whether a device with the invitation is admitted by itself.
-func (a *agent) mayJoin() bool {
-	return a.openFor() > 0 || time.Duration(a.ClusterTime())*time.Millisecond < openAfterFounding
+func (a *agent) mayJoin() bool { return a.openFor() > 0 }
+
+// openFor returns for how long new devices may join.
+func (a *agent) openFor() time.Duration {
+	open, _ := a.store.Lookup(openKey)
+	end := open.Deadline
+	if _, isSet := a.store.Lookup(openSetKey); !isSet {
+		end = max(end, raft.Time(openAfterFounding.Milliseconds()))
+	}
+	now := a.ClusterTime()
+	return time.Duration(max(end, now)-now) * time.Millisecond
 }
 
-// openFor returns for how long new devices may join because of an invitation.
-func (a *agent) openFor() time.Duration {
-	it, _ := a.store.Lookup(openKey)
-	return time.Duration(max(it.Deadline, a.ClusterTime())-a.ClusterTime()) * time.Millisecond
+// setOpen lets new devices join for this time from now on, and no longer. It fails only if devices may
+// join for longer than wanted, because a member without a quorum must still hand out the invitation.
+func (a *agent) setOpen(ctx context.Context, wanted time.Duration) error {
+	puts := []kv.Operation{{Kind: kv.OpPut, Key: openKey, TTL: kv.TTL(wanted.Milliseconds())}}
+	if firstHour := openAfterFounding.Milliseconds(); a.ClusterTime() < raft.Time(firstHour) {
+		puts = append(puts, kv.Operation{Kind: kv.OpPut, Key: openSetKey, TTL: kv.TTL(firstHour)})
+	}
+	command, err := kv.Txn(kv.Transaction{Then: puts})
+	err = a.changeKey(ctx, command, err)
+	if err != nil && a.openFor() > wanted {
+		return fmt.Errorf("shorten the time for joining: %w", err)
+	}
+	if err != nil {
+		a.log.Warn("the time for joining was not extended", "error", err)
+	}
+	return nil
 }
 
 // Invite implements app.Node.
@@ -54,10 +79,16 @@ func (a *agent) Invite(ctx context.Context, r api.InvitationRequest) (api.Invita
 	if !known {
 		return api.Invitation{}, errInvitationLost
 	}
-	if wanted := time.Duration(r.OpenMS) * time.Millisecond; wanted > a.openFor() {
-		command, err := kv.PutTTL(openKey, nil, kv.TTL(r.OpenMS), nil)
-		if err = a.changeKey(ctx, command, err); err != nil {
-			a.log.Warn("no new device can join now", "error", err)
+	st, err := d.server.Status(ctx)
+	if err != nil {
+		return api.Invitation{}, err
+	}
+	if _, isMember := st.Config.Member(d.self); !isMember { // it does not know the cluster's age
+		return api.Invitation{Key: key.Text()}, nil
+	}
+	if r.OpenMS > 0 {
+		if err := a.setOpen(ctx, time.Duration(r.OpenMS)*time.Millisecond); err != nil {
+			return api.Invitation{}, err
 		}
 	}
 	return api.Invitation{Key: key.Text(), OpenMS: a.openFor().Milliseconds()}, nil
