@@ -162,22 +162,22 @@ func (l *life) examine() {
 		m.Soon("edgeraft status", "Everything is fine.")
 	}
 	var all sync.WaitGroup
-	doctor := func(m *Machine, as string, well bool, words ...string) {
+	doctor := func(m *Machine, as string, words ...string) {
 		all.Go(func() {
 			out, err := m.try("runuser", "-u", as, "--", "edgeraft", "doctor")
 			warned := strings.Count(out, "  warning  ") - strings.Count(out, "lies on an overlay; whether")
 			missing := slices.DeleteFunc(words, func(w string) bool { return strings.Contains(out, w) })
-			if well != (err == nil) || warned != 0 || len(missing) > 0 {
+			if err != nil || warned != 0 || len(missing) > 0 {
 				l.t.Errorf("%s on %s, lacking %q: %v\n%s", as, m.Name(), missing, err, out)
 			}
 		})
 	}
 	for _, m := range l.machines {
-		doctor(m, "root", true, "Everything is fine.")
+		doctor(m, "root", "Everything is fine.")
 	}
-	doctor(l.machines[0], "pi", true, "data_dir: /var/lib/edgeraft has mode 0700", "key file: /var/lib/edgeraft/cluster.key")
-	doctor(l.machines[0], "guest", false, "usermod -aG edgeraft")
+	doctor(l.machines[0], "pi", "data_dir: /var/lib/edgeraft has mode 0700", "key file: /var/lib/edgeraft/cluster.key")
 	all.Wait()
+	l.machines[0].refuses("runuser -u guest -- edgeraft doctor", "usermod -aG edgeraft") // it may not read the settings
 }
 
 // upgrade upgrades the leader under load. The other machines are interrupted for no longer than a
