@@ -165,7 +165,7 @@ var toBridge = regexp.MustCompile(`Sending PUBLISH to edgeraft-bridge\S+ \(d0, q
 // The commands of docs/programs/bridge.md, and its access control list.
 func TestBridgePage(t *testing.T) {
 	t.Parallel()
-	b := newBridged(t, 1, "EDGERAFT_MQTT_USER=edgeraft")
+	b := newBridged(t, 1, "EDGERAFT_BRIDGE_USER=edgeraft")
 	a := b.start()
 	var shown harness.Collector
 	b.Net.Start(b.broker.Number, lab.Command{Name: "the first example", Args: []string{"sh", "-c", b.fromPage("sh", 0) + "wait"}, Stdout: &shown})
