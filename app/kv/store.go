@@ -219,7 +219,7 @@ func hiddenBelow(key string) string {
 		name = folder + "/"
 	}
 	switch name {
-	case "open", "web", "once/", "once-failed/", "demoted/":
+	case "open", "open-set", "web", "once/", "once-failed/", "demoted/":
 		return agentKeys
 	}
 	return ""
