@@ -14,6 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/failover/data/export"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/archive"
+	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/spool"
 )
@@ -62,7 +63,7 @@ var dataExportCommand = command{
 				if err := checkOutsideData(status, copies, target); err != nil {
 					return err
 				}
-				origin := archive.Origin{Cluster: status.Cluster.ID, Service: inv.args[0]}
+				origin := archive.Origin{Cluster: status.Cluster.ID, Service: inv.args[0], Lineage: tree.Lineage(replica.ImportTarget(copies).ID)}
 				if state.given() {
 					return inv.exportSaved(ctx, agent, origin, copies, state, target)
 				}

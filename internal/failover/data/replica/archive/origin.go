@@ -11,11 +11,13 @@ import (
 type Origin struct {
 	Cluster string // the ID
 	Service string
+	// Lineage is that of the data, or "" if it is unknown. A service that was removed and added again has another one.
+	Lineage string
 }
 
 // comment is the comment of an export's first entry. A record of its own would make GNU tar warn.
 func (o Origin) comment() string {
-	return firstComment + " of " + o.Service + " in the cluster " + o.Cluster
+	return firstComment + " of " + o.Service + " in the cluster " + o.Cluster + ", data " + o.Lineage
 }
 
 // hasFirstComment also recognizes a stored export whose comment names no origin.
@@ -25,6 +27,9 @@ func hasFirstComment(h *tar.Header) bool {
 
 // HasWritten reports whether a file is a whole export of this origin. Of any other file it reads only the first entry.
 func (o Origin) HasWritten(file *io.SectionReader) bool {
+	if o.Lineage == "" {
+		return false
+	}
 	marked := false
 	err := scan(file, func(_ int, h *tar.Header, _ io.Reader) error {
 		if !marked && h.PAXRecords[commentRecord] != o.comment() {
