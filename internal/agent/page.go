@@ -33,7 +33,7 @@ const (
 type pageTask struct {
 	agent     *agent
 	changed   wakeup.Signal
-	hasLeader atomic.Bool
+	isCurrent atomic.Bool                  // the device has a leader, and has caught up with it
 	present   atomic.Pointer[web.Settings] // is in force; replaced under mu
 
 	mu      sync.Mutex // held while the settings change and the page follows them
@@ -62,7 +62,7 @@ func (t *pageTask) path() string { return filepath.Join(t.agent.cfg.DataDir, pag
 
 // update takes the cluster from a status.
 func (t *pageTask) update(s api.Status) {
-	t.hasLeader.Store(s.Cluster.Leader != "")
+	t.isCurrent.Store(s.Cluster.Leader != "" && !s.Node.Behind)
 	if s.Cluster.ID != "" {
 		t.mu.Lock()
 		t.cluster = s.Cluster.ID
@@ -81,7 +81,7 @@ func (t *pageTask) run(ctx context.Context) error {
 		}
 		_ = t.learn(nil)
 		_ = t.save()
-		if t.hasLeader.Load() {
+		if t.isCurrent.Load() {
 			_ = t.publish(ctx)
 		}
 	}

@@ -3,10 +3,12 @@ package agent
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/netip"
 	"slices"
 	"sync"
 
+	"github.com/edgeraft/edgeraft/app"
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/monitor/web"
@@ -27,9 +29,12 @@ func (a *agent) ChangePage(ctx context.Context, change api.PageChange) (api.Page
 	isNews := false
 	err = a.page.change(func(s web.Settings) (web.Settings, error) {
 		next, err := s.After(change, status.Node.ID)
+		if err != nil {
+			return s, fmt.Errorf("%w: %w", app.ErrRefused, err)
+		}
 		isNews = change.Close || next.Changes != s.Changes
 		// The other devices must not leave their port for one that is taken here.
-		return next, errors.Join(err, a.web.CheckPort(next.ListensAt()))
+		return next, a.web.CheckPort(next.ListensAt())
 	})
 	if err != nil {
 		return api.Page{}, err

@@ -34,9 +34,9 @@ func (a *agent) Keys() web.Keys { return web.Keys{Store: a.store, Shown: a.page.
 // Confirm implements web.Source.
 func (a *agent) Confirm(ctx context.Context) error { return a.confirm(ctx, confirmTimeout) }
 
-// confirm is Barrier, but does not wait for an election.
+// confirm is Barrier, but waits neither for an election nor for the device to catch up.
 func (a *agent) confirm(ctx context.Context, timeout time.Duration) error {
-	if !a.page.hasLeader.Load() {
+	if !a.page.isCurrent.Load() {
 		return raft.ErrNoLeader
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
