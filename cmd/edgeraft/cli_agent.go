@@ -2,11 +2,15 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io/fs"
 	"runtime"
 
 	"github.com/edgeraft/edgeraft/internal/agent"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/grants"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/release"
 )
 
@@ -29,6 +33,10 @@ var runCommand = command{
 	example: "edgeraft run\nedgeraft run --data-dir ./data --socket ./edgeraft.sock --key-file ./cluster.key",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		c, _, err := config.Load(inv.from)
+		if errors.Is(err, fs.ErrPermission) {
+			cure := format.Command("sudo chgrp edgeraft %s && sudo chmod 640 %s", inv.from.Path(), inv.from.Path())
+			err = fmt.Errorf("%w; to let the packaged agent read it, type: %s", err, cure)
+		}
 		switch {
 		case err != nil && agent.Supervised():
 			inv.note("%v", err)

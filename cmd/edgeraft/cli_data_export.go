@@ -14,7 +14,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/failover/data/export"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica"
 	"github.com/edgeraft/edgeraft/internal/failover/data/replica/archive"
-	"github.com/edgeraft/edgeraft/internal/failover/data/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/spool"
 )
@@ -25,7 +24,7 @@ const tarEntryBytes = 2048
 var dataExportCommand = command{
 	name: "data export", args: "SERVICE FILE|-", min: 2, max: 2, scope: scopeAgent, timeout: dataTimeout,
 	summary: "write a running service's data, or a saved state, to a tar file",
-	details: "It works on any device. Once the archive is complete, it replaces an earlier export of this service from this cluster.\n" +
+	details: "It works on any device. Once the archive is complete, it replaces an earlier export of the same data.\n" +
 		"Any other FILE is renamed first. A name that ends in .gz or .tgz is compressed, and - is standard output.\n" +
 		"Running data passes through a temporary file in TMPDIR or /var/tmp, as far as it fits.",
 	example: "sudo edgeraft data export ha /media/usb/ha.tar.gz\nsudo edgeraft data export ha --id 742 old.tar\n" +
@@ -63,7 +62,7 @@ var dataExportCommand = command{
 				if err := checkOutsideData(status, copies, target); err != nil {
 					return err
 				}
-				origin := archive.Origin{Cluster: status.Cluster.ID, Service: inv.args[0], Lineage: tree.Lineage(replica.ImportTarget(copies).ID)}
+				origin := archive.Origin{Cluster: status.Cluster.ID, Service: inv.args[0], DataID: replica.ImportTarget(copies).ID}
 				if state.given() {
 					return inv.exportSaved(ctx, agent, origin, copies, state, target)
 				}

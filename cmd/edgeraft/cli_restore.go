@@ -103,7 +103,7 @@ func printReplaced(out io.Writer, status api.Status, folders []filesync.Kept) {
 	fmt.Fprintf(out, "It replaces all keys (%d) that the cluster %s has at index %d, on all its devices.\n",
 		status.State.Keys, format.Printable(status.Cluster.Name), status.Node.Applied)
 	for _, folder := range folders {
-		fmt.Fprintf(out, "It replaces the synced folder %s.\n", format.Printable(folder.Name))
+		fmt.Fprintf(out, "It replaces the cluster's copy of the synced folder %s.\n", format.Printable(folder.Name))
 	}
 	for _, object := range status.Objects {
 		fmt.Fprintf(out, "It replaces the object %s.\n", format.Printable(object.Name))

@@ -40,7 +40,7 @@ func (inv *invocation) saveForUndo(ctx context.Context, source string) error {
 		return fmt.Errorf("write to %s: %w", folder, err)
 	}
 	undo := format.Command("edgeraft restore %s", path)
-	if inv.from.Host.Root {
+	if os.Geteuid() == 0 {
 		undo = "sudo " + undo
 	}
 	fmt.Fprintf(inv.stderr, "The present state is saved. To undo the restore, type: %s\n", format.Printable(undo))

@@ -89,6 +89,7 @@ func TestExportToExFAT(t *testing.T) {
 	user.types(`rm $DATA/video; tar -czf foreign -C $DATA .; cp foreign stick/b.tgz
 		for night in 1 2; do edgeraft data export notes stick/b.tgz; done
 		cmp foreign stick/b.tgz.kept-*; echo "[$(ls stick | grep -c kept)$(tar -tf stick/b.tgz 2>&1 >/dev/null)]"`, "so it is kept as", "[1]")
+	user.types(`edgeraft data import --yes notes stick/b.tgz; edgeraft data export notes stick/b.tgz; echo "[$(ls stick | grep -c kept)]"`, "[2]")
 }
 
 func TestExportTargets(t *testing.T) {

@@ -11,13 +11,14 @@ import (
 type Origin struct {
 	Cluster string // the ID
 	Service string
-	// Lineage is that of the data, or "" if it is unknown. A service that was removed and added again has another one.
-	Lineage string
+	// DataID is as in api.DataSet, or "" if it is unknown. It changes whenever a person gives the service other data,
+	// which may be older or empty.
+	DataID string
 }
 
 // comment is the comment of an export's first entry. A record of its own would make GNU tar warn.
 func (o Origin) comment() string {
-	return firstComment + " of " + o.Service + " in the cluster " + o.Cluster + ", data " + o.Lineage
+	return firstComment + " of " + o.Service + " in the cluster " + o.Cluster + ", data " + o.DataID
 }
 
 // hasFirstComment also recognizes a stored export whose comment names no origin.
@@ -27,7 +28,7 @@ func hasFirstComment(h *tar.Header) bool {
 
 // HasWritten reports whether a file is a whole export of this origin. Of any other file it reads only the first entry.
 func (o Origin) HasWritten(file *io.SectionReader) bool {
-	if o.Lineage == "" {
+	if o.DataID == "" {
 		return false
 	}
 	marked := false

@@ -13,7 +13,7 @@ import (
 )
 
 func TestOriginKnowsOnlyItsWholeExports(t *testing.T) {
-	own := Origin{Cluster: "1", Service: "ha", Lineage: "a"}
+	own := Origin{Cluster: "1", Service: "ha", DataID: "a"}
 	exportOf := func(o Origin) []byte {
 		var out bytes.Buffer
 		w := NewWriter(&out, []string{"/srv/ha"}, time.Now(), o)
@@ -33,9 +33,9 @@ func TestOriginKnowsOnlyItsWholeExports(t *testing.T) {
 	}{
 		"its own":         {exportOf(own), true},
 		"compressed":      {zipped.Bytes(), true},
-		"another cluster": {exportOf(Origin{Cluster: "12", Service: "ha", Lineage: "a"}), false},
-		"another service": {exportOf(Origin{Cluster: "1", Service: "db", Lineage: "a"}), false},
-		"added again":     {exportOf(Origin{Cluster: "1", Service: "ha", Lineage: "b"}), false},
+		"another cluster": {exportOf(Origin{Cluster: "12", Service: "ha", DataID: "a"}), false},
+		"another service": {exportOf(Origin{Cluster: "1", Service: "db", DataID: "a"}), false},
+		"other data":      {exportOf(Origin{Cluster: "1", Service: "ha", DataID: "b"}), false},
 		"cut off":         {exportOf(own)[:1536], false},
 		"no checksum":     {zipped.Bytes()[:zipped.Len()-4], false},
 		"empty":           {nil, false},
@@ -65,7 +65,7 @@ func TestExportWithoutOriginIsReadButNotKnown(t *testing.T) {
 	if _, err := unpack(out.Bytes(), folders); err != nil {
 		t.Error(err)
 	}
-	if (Origin{Lineage: "a"}).HasWritten(io.NewSectionReader(bytes.NewReader(out.Bytes()), 0, int64(out.Len()))) {
+	if (Origin{DataID: "a"}).HasWritten(io.NewSectionReader(bytes.NewReader(out.Bytes()), 0, int64(out.Len()))) {
 		t.Error("it would be replaced")
 	}
 }
