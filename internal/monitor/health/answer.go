@@ -31,7 +31,7 @@ func leading(all []api.Finding) int {
 
 // limitsVerdict reports whether a finding of the level fine belongs into the answer.
 func limitsVerdict(x api.Finding) bool {
-	return slices.Contains([]string{"service_stopped", "service_pinned"}, x.Code)
+	return slices.Contains([]string{"service_stopped", "service_pinned", "lock_abandoned"}, x.Code)
 }
 
 func lacksQuorum(x api.Finding) bool { return x.Code == "no_quorum" || x.Code == "awaiting_quorum" }

@@ -137,3 +137,19 @@ func lockAlone(f *Facts) (all []found) {
 	}
 	return all
 }
+
+// lockAbandoned needs no person, because the lock does not tell whether its program was a job or was to go on.
+func lockAbandoned(f *Facts) (all []found) {
+	for _, l := range f.Status.Locks {
+		if f.permanent(l.Name) || l.State != api.LockFree || l.LostBy == "" || len(l.Waiting) > 0 || !f.hasLeader() {
+			continue
+		}
+		all = append(all, found{
+			subject: l.Name,
+			text:    fmt.Sprintf("%s no longer runs.", l.Name),
+			detail:  fmt.Sprintf("%s has lost the lock, and no program waits for it. If the program is to go on, start it again.", l.LostBy),
+			next:    format.Command("edgeraft lock %s -- true", l.Name) + "   (to dismiss this)",
+		})
+	}
+	return all
+}

@@ -73,6 +73,8 @@ func (c *Chronicle) updateServices(o Observation) {
 			next.From = c.past.lastBreak()
 		case next.isWait() && c.isNew(s.Name):
 			next.Kind = added
+		case isAbandoned(s) && lasting(spans) != nil && lasting(spans).isOutage():
+			next.Kind = api.OutageNoHolder
 		}
 		c.store(s.Name, advance(spans, next))
 	}
@@ -85,15 +87,20 @@ func (c *Chronicle) updateServices(o Observation) {
 	c.noteVanished(o)
 }
 
+// isAbandoned reports whether no program holds a plain lock, or waits for it.
+func isAbandoned(s service.Status) bool {
+	return s.Spec == nil && s.State == api.ServiceStopped && !service.HasStandby(s.Service)
+}
+
 // noteVanished adds an event for each program that was to go on, and that no device has any more. A plain lock has
-// no definition, so its row leaves the status without a finding.
+// no definition, so its row may leave the status at any time.
 func (c *Chronicle) noteVanished(o Observation) {
 	awaited := map[string]bool{}
 	for _, s := range o.Services {
 		switch {
 		case s.Spec != nil:
 			delete(c.awaited, s.Name)
-		case s.State == api.ServiceStopped && !service.HasStandby(s.Service):
+		case isAbandoned(s):
 		case s.Permanent || s.State == api.ServiceUnknown || c.awaited[s.Name]:
 			awaited[s.Name] = true
 		}
