@@ -15,6 +15,6 @@ type Page struct {
 	Shown []string `json:"shown,omitempty"` // the prefixes of the keys that the token reads
 	// Unconfirmed has the names of the members that have not confirmed the change.
 	Unconfirmed []string `json:"unconfirmed,omitempty"`
-	// Alone is the reason why the cluster has not stored the change yet, or "".
+	// Alone is the reason why the cluster has not confirmed this answer, or "".
 	Alone string `json:"alone,omitempty"`
 }

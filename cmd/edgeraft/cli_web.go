@@ -85,6 +85,9 @@ func (inv *invocation) showPage(page api.Page) {
 	if len(page.Shown) > 0 {
 		inv.note("the page is not encrypted, so your network can read the keys and values below: %s", format.Printable(format.Words(page.Shown)))
 	}
+	if page.Alone != "" {
+		inv.note("the link may work on this device alone, and may end when it is back in the cluster: %s", format.Printable(page.Alone))
+	}
 	if others != "" {
 		inv.note("no confirmation from %s; a device follows when it is back in the cluster, if it runs this release and the port is free", others)
 	}

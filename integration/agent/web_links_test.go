@@ -83,6 +83,8 @@ func TestWebLinksEndForGood(t *testing.T) {
 	awaitLink(t, third, "200", c.Agents...)
 	awaitLink(t, released, "401", c.Agents...)
 	awaitLink(t, second, "401", c.Agents...)
+	leader.AwaitCLI("members", "remove", "--if-needed", "--yes", alone.Name())
+	awaitLink(t, third, "000", alone)
 	if said := leader.Must("web", "--off"); !strings.Contains(said, "closed on all devices") {
 		t.Error(said)
 	}

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,6 +39,7 @@ type pageTask struct {
 
 	mu      sync.Mutex // held while the settings change and the page follows them
 	cluster string
+	removed bool   // the device is no member any more, so no later closing would reach it
 	own     []byte // the newest encoded settings that are not initial; they may be of another cluster
 
 	saving sync.Mutex // held while the file is written, which a stuck disk must not let delay a closing; taken before mu
@@ -63,11 +65,10 @@ func (t *pageTask) path() string { return filepath.Join(t.agent.cfg.DataDir, pag
 // update takes the cluster from a status.
 func (t *pageTask) update(s api.Status) {
 	t.isCurrent.Store(s.Cluster.Leader != "" && !s.Node.Behind)
-	if s.Cluster.ID != "" {
-		t.mu.Lock()
-		t.cluster = s.Cluster.ID
-		t.mu.Unlock()
-	}
+	t.mu.Lock()
+	t.cluster = cmp.Or(s.Cluster.ID, t.cluster)
+	t.removed = s.Node.State == "removed"
+	t.mu.Unlock()
 	t.changed.Wake()
 }
 
@@ -100,6 +101,9 @@ func (t *pageTask) change(next func(web.Settings) (web.Settings, error)) error {
 		t.own = s.Encode()
 	}
 	t.present.Store(&s)
+	if t.removed {
+		return t.agent.web.Listen(0)
+	}
 	return t.agent.web.Listen(s.ListensAt())
 }
 

@@ -22,9 +22,15 @@ func (a *agent) ChangePage(ctx context.Context, change api.PageChange) (api.Page
 		return api.Page{}, err
 	}
 	a.page.update(status)
+	if status.Node.State == "removed" && !change.Close {
+		return api.Page{}, fmt.Errorf("open the web page: %w", raft.ErrRemoved)
+	}
+	var page api.Page
 	if !change.Close {
 		// A closing of which this device has yet to hear would end the new link at once.
-		_ = a.confirm(ctx, changeKeyTimeout)
+		if err := a.confirm(ctx, changeKeyTimeout); err != nil {
+			page.Alone = err.Error()
+		}
 	}
 	isNews := false
 	err = a.page.change(func(s web.Settings) (web.Settings, error) {
@@ -39,7 +45,6 @@ func (a *agent) ChangePage(ctx context.Context, change api.PageChange) (api.Page
 	if err != nil {
 		return api.Page{}, err
 	}
-	var page api.Page
 	if isNews {
 		if page, err = a.spreadPage(ctx, status.Members); err != nil {
 			return page, err

@@ -72,7 +72,7 @@ func (s *Server) serveValues(w http.ResponseWriter, r *http.Request) {
 // search returns the shown keys whose name or value has the filter in any case. The key opened has its whole value.
 func (k Keys) search(filter, opened string) (Values, error) {
 	found := Values{Shown: append([]string{}, k.Shown...), Items: []Value{}}
-	filter = fold(filter)
+	filter = fold(strings.TrimSpace(filter)) // The keyboard of a phone adds a space to a word.
 	cursor := k.Store.Cursor(access.Covered(k.Shown, kv.Select("")))
 	defer cursor.Close()
 	for {

@@ -15,7 +15,7 @@ func TestSearchFindsAnyPartInAnyCase(t *testing.T) {
 	source.put(t, "house/温度", "ΟΔΟΣ")
 	source.put(t, "wifi/password", "leaking valve")
 	for filter, want := range map[string]string{
-		"leaking": "house/zone/garden/Valve", "valve": "house/zone/garden/Valve", "Zone/garden": "house/zone/garden/Valve",
+		"leaking": "house/zone/garden/Valve", "valve ": "house/zone/garden/Valve", "Zone/garden": "house/zone/garden/Valve",
 		"温度": "house/温度", "οδος": "house/温度", "1999": "house/sensor/1999",
 	} {
 		found, err := source.keys.search(filter, "")
