@@ -62,7 +62,7 @@ var dataExportCommand = command{
 				if err := checkOutsideData(status, copies, target); err != nil {
 					return err
 				}
-				origin := archive.Origin{Cluster: status.Cluster.ID, Service: inv.args[0], DataID: replica.ImportTarget(copies).ID}
+				origin := archive.Origin{Cluster: status.Cluster.ID, Service: inv.args[0]}
 				if state.given() {
 					return inv.exportSaved(ctx, agent, origin, copies, state, target)
 				}
@@ -90,6 +90,7 @@ func (inv *invocation) spoolPlaces() []spool.Place {
 
 func (inv *invocation) exportLive(ctx context.Context, agent *client.Client, origin archive.Origin, copies []replica.DeviceCopy, target *exportTarget) error {
 	name := origin.Service
+	origin.DataID = replica.ImportTarget(copies).ID
 	extent := replica.ImportTarget(copies).Extent
 	meter := inv.newMeter()
 	var received, written, used int64
@@ -128,6 +129,7 @@ func (inv *invocation) exportSaved(ctx context.Context, agent *client.Client, or
 	if err != nil {
 		return err
 	}
+	origin.DataID = fmt.Sprintf("state %d of %d", s.ID, s.Time.Unix())
 	meter := inv.newMeter()
 	estimate := replica.ImportTarget(copies).Extent.Size // a state only lists the space that it takes
 	draw := func(written int64) {

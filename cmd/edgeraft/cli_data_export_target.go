@@ -127,7 +127,7 @@ func (inv *invocation) writeExport(ctx context.Context, t *exportTarget, origin 
 	if t.dir == nil {
 		_, err = await(ctx, func() (struct{}, error) { return struct{}{}, t.encode(t.stream, produce) }) // its reader may hang
 	} else {
-		file := copyFile{dir: t.dir, name: filepath.Base(t.path), kind: "a whole export of the present data of " + origin.Service, isKind: origin.HasWritten}
+		file := copyFile{dir: t.dir, name: filepath.Base(t.path), kind: "a whole export of the same data of " + origin.Service, isKind: origin.HasWritten}
 		err = inv.writeCopy(ctx, file, func(out io.Writer) error { return t.encode(out, produce) })
 	}
 	switch {

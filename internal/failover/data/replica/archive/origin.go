@@ -11,8 +11,8 @@ import (
 type Origin struct {
 	Cluster string // the ID
 	Service string
-	// DataID is as in api.DataSet, or "" if it is unknown. It changes whenever a person gives the service other data,
-	// which may be older or empty.
+	// DataID names a saved state, or is the ID of the api.DataSet. That changes whenever a person gives the service
+	// other data, which may be older or empty. It is "" if it is unknown.
 	DataID string
 }
 
