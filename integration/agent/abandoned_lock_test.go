@@ -29,8 +29,13 @@ func TestNothingIsFineAfterAProgramHasDiedWithItsDevice(t *testing.T) {
 		}
 		return errors.Join(err, harness.Lacking(s.Answer.Detail, "boiler no longer runs."))
 	})
-	a.Must("lock", "boiler", "--", "true")
-	if s := a.MustStatus(); strings.Contains(s.Answer.Detail, "boiler") {
-		t.Errorf("after the dismissal: %+v", s.Answer)
-	}
+	command, _, _ := strings.Cut(a.AwaitFinding("lock_abandoned").Next, "(")
+	// The cluster keeps a lost lock for a part of its TTL, so the first attempts may be too early.
+	lab.Eventually(t, "the note is dismissed", 60*time.Second*harness.Slowness, func() error {
+		a.Must(strings.Fields(command)[1:]...)
+		if answer := a.MustStatus().Answer; strings.Contains(answer.Detail, "boiler") {
+			return errors.New(answer.Detail)
+		}
+		return nil
+	})
 }

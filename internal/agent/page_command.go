@@ -22,8 +22,8 @@ func (a *agent) ChangePage(ctx context.Context, change api.PageChange) (api.Page
 		return api.Page{}, err
 	}
 	a.page.update(status)
-	if status.Node.State == "removed" && !change.Close {
-		return api.Page{}, fmt.Errorf("open the web page: %w", raft.ErrRemoved)
+	if status.Node.State == "removed" {
+		return api.Page{}, fmt.Errorf("this device serves no web page: %w", raft.ErrRemoved)
 	}
 	var page api.Page
 	if !change.Close {

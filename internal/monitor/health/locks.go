@@ -148,7 +148,7 @@ func lockAbandoned(f *Facts) (all []found) {
 			subject: l.Name,
 			text:    fmt.Sprintf("%s no longer runs.", l.Name),
 			detail:  fmt.Sprintf("%s has lost the lock, and no program waits for it. If the program is to go on, start it again.", l.LostBy),
-			next:    format.Command("edgeraft lock %s -- true", l.Name) + "   (to dismiss this)",
+			next:    "edgeraft lock dismiss -- true   (to end this note; the release of any lock does that)",
 		})
 	}
 	return all

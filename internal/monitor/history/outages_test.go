@@ -205,9 +205,11 @@ func TestProgramThatDoesNotComeBackIsAnEvent(t *testing.T) {
 
 func TestOutageOfAnAbandonedProgramLasts(t *testing.T) {
 	var chronicle Chronicle
+	lost := status("", 0, 0)
+	lost.Locks = []api.Lock{{Name: "boiler", State: api.LockFree, LostBy: "attic"}}
 	for i, state := range []string{api.ServiceRunning, api.ServiceUnknown, api.ServiceStopped} {
 		boiler := service.Status{Service: api.Service{Name: "boiler", State: state}}
-		chronicle.Observe(Observation{Now: raft.Time(i+1) * 5 * second, Status: status("", 0, 0), Services: []service.Status{boiler}, AllTold: true})
+		chronicle.Observe(Observation{Now: raft.Time(i+1) * 5 * second, Status: lost, Services: []service.Status{boiler}, AllTold: true})
 	}
 	if spans := chronicle.Past(20 * second).Down["boiler"]; lasting(spans) == nil {
 		t.Errorf("%+v", spans)

@@ -67,13 +67,14 @@ func (c *Chronicle) updateServices(o Observation) {
 			spans = loseHolder(spans, s.Token, o.Now)
 		}
 		next := c.past.spanOf(s, o.Now)
+		l, _ := service.LockOf(o.Status, s.Name)
 		switch {
 		case c.known == nil && c.past.Resumed:
 			spans = []Span{{Kind: api.OutageUnrecorded, From: 1}}
 			next.From = c.past.lastBreak()
 		case next.isWait() && c.isNew(s.Name):
 			next.Kind = added
-		case isAbandoned(s) && lasting(spans) != nil && lasting(spans).isOutage():
+		case isAbandoned(s) && l.LostBy != "" && lasting(spans) != nil && lasting(spans).isOutage():
 			next.Kind = api.OutageNoHolder
 		}
 		c.store(s.Name, advance(spans, next))
