@@ -52,6 +52,8 @@ func Validate(s Spec) error {
 		return fmt.Errorf("invalid --on-stop %q: choose wait or move", s.OnStop)
 	case strings.ContainsAny(s.Check, "\r\x00"):
 		return errors.New("the check has a control character")
+	case s.Check == api.HiddenCheck:
+		return errors.New("the check is only the placeholder of the status; this shows its text: sudo edgeraft service")
 	}
 	for i, unit := range s.Units {
 		switch {

@@ -29,6 +29,7 @@ func TestValidate(t *testing.T) {
 		"a relative folder":     func(s *Spec) { s.Data = []string{"data"} },
 		"a disguised folder":    func(s *Spec) { s.Files = []string{"/srv/../etc"} },
 		"a carriage return":     func(s *Spec) { s.Check = "/bin/ok\r" },
+		"a check of the status": func(s *Spec) { s.Check = "(hidden)" },
 		"stopped and pinned":    func(s *Spec) { s.Stopped, s.PinnedTo = true, "a" },
 	} {
 		if Validate(wiki(change)) == nil {
