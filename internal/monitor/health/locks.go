@@ -147,8 +147,8 @@ func lockAbandoned(f *Facts) (all []found) {
 		all = append(all, found{
 			subject: l.Name,
 			text:    fmt.Sprintf("%s no longer runs.", l.Name),
-			detail:  fmt.Sprintf("%s has lost the lock, and no program waits for it. If the program is to go on, start it again.", l.LostBy),
-			next:    "edgeraft lock dismiss -- true   (to end this note; the release of any lock does that)",
+			detail:  fmt.Sprintf("%s has lost the lock, and no program waits for it. Start the program again, or end this note if it was a job.", l.LostBy),
+			next:    "edgeraft lock dismiss -- true   (the release of any lock ends the note)",
 		})
 	}
 	return all
