@@ -72,7 +72,7 @@ func (t *pageTask) update(s api.Status) {
 	t.changed.Wake()
 }
 
-// run ignores errors, because the healthTask wakes it again within seconds, and Listen logs its own.
+// run ignores errors, because the healthTask wakes it again within seconds, and a taken port is a finding.
 func (t *pageTask) run(ctx context.Context) error {
 	for {
 		select {

@@ -141,7 +141,9 @@ func lockAlone(f *Facts) (all []found) {
 // lockAbandoned needs no person, because the lock does not tell whether its program was a job or was to go on.
 func lockAbandoned(f *Facts) (all []found) {
 	for _, l := range f.Status.Locks {
-		if f.permanent(l.Name) || l.State != api.LockFree || l.LostBy == "" || len(l.Waiting) > 0 || !f.hasLeader() {
+		isLost := l.State == api.LockFree && l.LostBy != ""
+		isWanted := f.permanent(l.Name) || len(l.Waiting) > 0
+		if !isLost || isWanted || !f.hasLeader() {
 			continue
 		}
 		all = append(all, found{

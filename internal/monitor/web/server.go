@@ -21,6 +21,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/net/netutil"
@@ -102,7 +103,9 @@ type Server struct {
 	port   int
 	server *http.Server
 	end    context.CancelCauseFunc // of the requests to server
-	failed string                  // the last logged error of Listen
+
+	// problem has no lock, because a closing holds mu while it waits for requests that read the status.
+	problem atomic.Value
 
 	viewMu sync.Mutex
 	viewer viewer
@@ -121,6 +124,7 @@ func (s *Server) Listen(port int) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if port == s.port {
+		s.problem.Store("")
 		return nil
 	}
 	if s.server != nil {
@@ -132,14 +136,11 @@ func (s *Server) Listen(port int) error {
 	}
 	l, err := listen(port)
 	if err != nil {
-		if err.Error() != s.failed {
-			s.failed = err.Error()
-			s.log.Warn(s.failed)
-		}
+		s.problem.Store(err.Error())
 		return err
 	}
 	s.port = port
-	s.failed = ""
+	s.problem.Store("")
 	requests, end := context.WithCancelCause(context.Background())
 	s.end = end
 	s.server = &http.Server{
@@ -154,6 +155,12 @@ func (s *Server) Listen(port int) error {
 		}
 	}(s.server)
 	return nil
+}
+
+// Problem returns why the last call of Listen has failed, or "".
+func (s *Server) Problem() string {
+	problem, _ := s.problem.Load().(string)
+	return problem
 }
 
 // Stop ends the page with its agent. Open pages keep asking, because the agent may start again.

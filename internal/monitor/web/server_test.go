@@ -188,7 +188,11 @@ func TestPortInUse(t *testing.T) {
 	}
 	defer other.Close()
 	port := other.Addr().(*net.TCPAddr).Port
-	err = New(nil, nil, slog.New(slog.DiscardHandler)).Listen(port)
+	s := New(nil, nil, slog.New(slog.DiscardHandler))
+	err = s.Listen(port)
+	if s.Problem() != fmt.Sprint(err) || s.Listen(0) != nil || s.Problem() != "" {
+		t.Errorf("the problem does not last exactly until the page is closed: %q", s.Problem())
+	}
 	if err == nil || strings.HasSuffix(err.Error(), fmt.Sprint("--port ", port)) || !strings.Contains(err.Error(), "--port ") {
 		t.Error(err)
 	}
