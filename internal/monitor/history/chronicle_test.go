@@ -136,7 +136,19 @@ func TestMovesOfManyLocks(t *testing.T) {
 	}
 }
 
-// Members that join or leave, leaders and problems are events. The first status has no news.
+// A problem can begin between the start of the agent and its first status with a leader.
+func TestFindingOfTheFirstStatusIsAnEvent(t *testing.T) {
+	var c Chronicle
+	s := status("", 0, 0)
+	s.Findings = []api.Finding{{Level: api.LevelFine, Code: api.CodeWatchOutrun, Text: "A watch has missed commands."}}
+	c.See(s, second)
+	c.See(s, 2*second)
+	if got, want := c.Past(300*second).text(), s.Findings[0].Text; got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+// Members that join or leave, leaders and problems are events. The members and the leader of the first status are no news.
 func TestNews(t *testing.T) {
 	var c Chronicle
 	s := status("", 0, 0)
