@@ -149,7 +149,10 @@ func TestPointBeforeARemovalMayExceedItsShare(t *testing.T) {
 	a.expectRestore(before)
 }
 
-func TestTakeoverChecksThePacks(t *testing.T) {
+// The check has a time limit, which a simulated clock does not reach on a busy machine.
+func TestTakeoverChecksThePacks(t *testing.T) { testenv.Bubble(t, takeoverChecksThePacks) }
+
+func takeoverChecksThePacks(t *testing.T) {
 	card := newTmpfs(t)
 	a := newAlbum(t, card+"/data", card+"/private", 0)
 	check(t, a.Checkpoint(t.Context()))
