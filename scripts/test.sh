@@ -24,7 +24,7 @@ export GOFLAGS
 # These packages run without it.
 single_threaded=(./raft ./raft/wire ./raft/rafttest ./app/envelope ./internal/test/archtest ./internal/failover/data/takeover ./internal/test/partsim ./internal/monitor/tolerance)
 # In these packages only the long tests run without it. The slowest is first, so that it does not run alone at the end.
-mixed=(./internal/test/agentsim ./app ./app/internal/fair ./app/queue ./boltlog ./app/kv ./internal/monitor/health ./internal/test/powercut ./internal/failover/data/replica ./internal/failover/data/replica/stream)
+mixed=(./app ./app/internal/fair ./app/queue ./boltlog ./app/kv ./internal/monitor/health ./internal/test/powercut ./internal/failover/data/replica ./internal/failover/data/replica/stream)
 mixed+=(./app/internal/outbox ./comms ./raft/server ./internal/monitor/alarm ./internal/failover/data/replica/store ./internal/failover/data/saved/packstore)
 mixed+=(./internal/agent ./internal/monitor/history)
 long_tests='AgainstAModel|SnapshotRoundTrip|FlippedBits|RandomPages|RandomSaves|Every(Operation|Call)Fails|DiskFullIsAMode'
@@ -75,11 +75,13 @@ step_format() {
 }
 
 # The models have small heaps and allocate much, so fewer collections save time. The goroutines
-# of the long tests mostly take turns, which is cheaper on one thread.
+# of the long tests mostly take turns, which is cheaper on one thread. The simulator of Raft is last, because it can use
+# all the cores that the other steps have left by then. Only step_race_slow waits for the rare events of whole agents.
 step_models() {
 	local status=0
-	GOGC=400 go_test -skip '^Test(Planted|Calm)$' "${single_threaded[@]}" || status=1
+	GOGC=400 go_test -cpu 1 ./internal/test/agentsim -rare=false || status=1
 	GOGC=400 go_test -cpu 1 -run "$long_tests" "${mixed[@]}" || status=1
+	GOGC=400 go_test -skip '^Test(Planted|Calm)$' "${single_threaded[@]}" || status=1
 	return "$status"
 }
 
@@ -88,7 +90,7 @@ step_calm() { GOGC=400 go_test_only '^TestCalm$' ./raft/rafttest; }
 
 step_race() {
 	local packages status=0
-	packages=$(go list ./... | grep -vxFf <(go list "${single_threaded[@]}" "${mixed[@]}" ./integration/{agent,programs,failover,guest} ./integration/systemd/...))
+	packages=$(go list ./... | grep -vxFf <(go list "${single_threaded[@]}" "${mixed[@]}" ./internal/test/agentsim ./integration/{agent,programs,failover,guest} ./integration/systemd/...))
 	# The broker in the tests of mqttcomms has races of its own, and is not under test.
 	# shellcheck disable=SC2086 # a list of packages
 	go_test_race -gcflags='github.com/mochi-mqtt/server/v2/...=-race=false' -parallel 3 $packages || status=1
@@ -97,7 +99,7 @@ step_race() {
 }
 
 # Whole agents keep a core busy for long here, and the full run gives this step a low priority.
-step_race_slow() { go_test_race -timeout 90m -run "$slow_races" "${mixed[@]}"; }
+step_race_slow() { go_test_race -timeout 90m -run "$slow_races" ./internal/test/agentsim "${mixed[@]}"; }
 
 # Tests of real processes mostly wait, so more of them run at a time than there are cores.
 # integration SKIP ARGUMENT... leaves out the tests that match SKIP. The arguments are for the tests of programs.

@@ -17,6 +17,7 @@ import (
 var (
 	firstSeed = flag.Uint64("seed", 1, "the first seed")
 	seeds     = flag.Uint64("seeds", defaultSeeds, "the number of seeds")
+	rare      = flag.Bool("rare", true, "play further seeds until each expected event has been counted")
 	showAll   = flag.Bool("history", false, "also print the history of a seed that passes")
 )
 
@@ -46,7 +47,7 @@ func TestWholeAgents(t *testing.T) {
 	total := counts{}
 	played := *seeds
 	runSeeds(t, *firstSeed, played, total)
-	if *seeds >= defaultSeeds {
+	if *rare && *seeds >= defaultSeeds {
 		// The order of goroutines is free, so no fixed set of seeds is sure to meet a rare event.
 		for ; len(uncounted(total)) > 0 && !t.Failed() && played < *seeds+maxFurtherSeeds; played++ {
 			runSeeds(t, *firstSeed+played, 1, total)
