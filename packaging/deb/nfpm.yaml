@@ -27,6 +27,12 @@ contents:
   - src: packaging/systemd/edgeraft.service
     dst: /usr/lib/systemd/system/edgeraft.service
     file_info: {mode: 0644}
+  - src: packaging/systemd/edgeraft.slice
+    dst: /usr/lib/systemd/system/edgeraft.slice
+    file_info: {mode: 0644}
+  - src: packaging/systemd/edgeraft-.slice.d/shutdown.conf
+    dst: /usr/lib/systemd/system/edgeraft-.slice.d/shutdown.conf
+    file_info: {mode: 0644}
   - src: packaging/systemd/edgeraft-reboot.service
     dst: /usr/lib/systemd/system/edgeraft-reboot.service
     file_info: {mode: 0644}
