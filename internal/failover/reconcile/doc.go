@@ -65,12 +65,10 @@
 //
 // # How long a stop lasts
 //
-//   - A person's stop of a unit moves the service after 1 s, unless the unit is started again in that time.
-//   - A unit that the package manager has stopped starts when the package manager has ended. After 10 minutes, the
-//     service moves instead.
-//   - A container that a person has stopped starts again after an hour, so that a backup script that dies does not
-//     leave the service down. A container that was removed waits without a limit.
-//   - With --on-stop wait, none of these time limits applies.
+//   - A part that a person has stopped or removed stays down until a person starts it.
+//   - A unit that the package manager has stopped starts when the package manager has ended.
+//   - With --on-stop move, the service moves 1 s after a person's stop of a unit, and 10 minutes after that of the
+//     package manager, unless the unit is started again in that time.
 //   - A boot ends the stop of a unit, and of a container with Policy.AtBoot.
 //
 // # Which images start

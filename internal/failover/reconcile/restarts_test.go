@@ -153,10 +153,9 @@ func TestVerdictsOnAPart(t *testing.T) {
 			story:     story{app: once(Stopped, m, 50*m), lasts: 2 * time.Hour},
 			standings: "serving starting serving",
 		},
-		// The container starts containerStopGrace after its stop.
 		"a backup that forgets the start": {
-			story:   story{app: once(Stopped, m, forever), lasts: 2 * time.Hour},
-			actions: "app 1h1m0s", standings: "serving starting serving",
+			story:     story{app: once(Stopped, m, forever), lasts: 2 * time.Hour},
+			standings: "serving starting",
 		},
 		"stopped by edgeraft": {
 			story:   story{app: once(Interrupted, m, forever), settings: unit, lasts: 2 * m},

@@ -12,9 +12,6 @@ const (
 	unitStopGrace = time.Second
 	// packageGrace does the same for the upgrade of a package.
 	packageGrace = 10 * time.Minute
-	// containerStopGrace is the time after which a stopped container starts again, as after a backup that has failed to
-	// start it.
-	containerStopGrace = time.Hour
 )
 
 // ErrHandedOver is the error of an Ending that is Final.
@@ -82,10 +79,6 @@ func (d *decision) expireHold(p *part) {
 		d.end(Ending{Err: ErrHandedOver, Final: true})
 		// The next run on this device must not find the hold, or it would hand the service over again.
 		d.releaseHolds(false)
-	case p.Unit || p.State == Created:
-	case n.Hold == WasStopped && d.reachedOrWakeAt(since+containerStopGrace):
-		n.Hold = ""
-		n.restarts = restartState{}
 	}
 }
 
