@@ -13,11 +13,13 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover/systemd"
 	"github.com/edgeraft/edgeraft/internal/reason"
 )
 
 const (
 	engineSocket   = "/var/run/docker.sock"
+	engineUnit     = "docker.service"
 	engineTimeout  = 5 * time.Second
 	maxAnswerBytes = 4 << 20
 )
@@ -25,12 +27,33 @@ const (
 var (
 	errNotFound = errors.New("not found")
 	errRefused  = errors.New("dockerd answers")
+	errStopped  = errors.New(engineUnit + " is stopped")
 )
+
+// engineManager gives up early, so that a busy systemd does not pass for a dockerd that hangs.
+var engineManager = &systemd.Manager{Timeout: engineTimeout / 2}
+
+// checkNotStopped goes before each contact with dockerd, because docker.socket would start one that a person has stopped.
+func checkNotStopped(ctx context.Context) error {
+	if engineManager.Stopped(ctx, engineUnit) {
+		return errStopped
+	}
+	return nil
+}
+
+// unreachable does not wrap the cause: callers would take a missing socket for a missing file of theirs, and
+// engineTimeout for their own deadline.
+func unreachable(cause error) error {
+	return reason.With(api.CauseDockerOff, "", fmt.Errorf("dockerd does not answer (%v); see: systemctl status docker", cause))
+}
 
 // engine asks dockerd directly. The command docker takes 20 MB and more for each question, which is too
 // much for regular looks.
 var engine = &http.Client{Transport: &http.Transport{
 	DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		if err := checkNotStopped(ctx); err != nil {
+			return nil, err
+		}
 		return new(net.Dialer).DialContext(ctx, "unix", engineSocket)
 	},
 }}
@@ -50,9 +73,7 @@ func ask(ctx context.Context, method, path string) (*http.Response, error) {
 	}
 	answer, err := engine.Do(request)
 	if err != nil {
-		// The outer *url.Error only adds a made-up URL. The cause is not wrapped: callers would take a missing
-		// socket for a missing file of theirs, and engineTimeout for their own deadline.
-		return nil, reason.With(api.CauseDockerOff, "", fmt.Errorf("dockerd does not answer (%v); see: systemctl status docker", errors.Unwrap(err)))
+		return nil, unreachable(errors.Unwrap(err)) // the outer *url.Error only adds a made-up URL
 	}
 	if answer.StatusCode < http.StatusBadRequest {
 		return answer, nil

@@ -23,6 +23,9 @@ func (p *Project) compose(ctx context.Context, limit time.Duration, args ...stri
 
 // whileAnswered ends a run of Compose after limit, or when dockerd hangs. Compose itself would wait for ever.
 func whileAnswered(ctx context.Context, limit time.Duration, run func(context.Context) ([]byte, error)) ([]byte, error) {
+	if err := checkNotStopped(ctx); err != nil {
+		return nil, unreachable(err)
+	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	ctx, giveUp := context.WithCancelCause(ctx)

@@ -14,6 +14,13 @@ func leaders(p *properties) []string {
 	})
 }
 
+// Stopped reports whether a unit exists, and is down or on its way there. It is false if systemd does not answer.
+func (m *Manager) Stopped(ctx context.Context, unit string) bool {
+	s, err := m.state(ctx, unit)
+	goesDown := s.down() || s.Active == "deactivating" || s.JobType == "stop"
+	return err == nil && s.Load != "not-found" && goesDown && s.JobType != "start"
+}
+
 // enabled returns those of the units that start at the next boot. The state "enabled-runtime" does not outlast it.
 func (m *Manager) enabled(ctx context.Context, units []string) (all []string) {
 	for _, name := range units {
