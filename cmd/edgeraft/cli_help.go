@@ -37,7 +37,7 @@ func printOverview(out io.Writer) {
 	}
 	printRows(out, rows)
 	fmt.Fprint(out, "\nNew here? Try `edgeraft demo`. Or type `sudo edgeraft init` on one device, `sudo edgeraft join` on\n"+
-		"the others, and then: sudo edgeraft service add NAME --data auto --on-stop wait\n"+
+		"the others, and then: sudo edgeraft service add NAME --data auto\n"+
 		"`edgeraft COMMAND --help` has flags and examples, and `edgeraft help all` a line on each command.\n"+
 		"Exit codes: 0 done, 1 the answer is no, 2 wrong usage, 3 the agent cannot be reached.\n")
 }

@@ -31,6 +31,8 @@ type Survey struct {
 	Active  bool
 	Traces  []Trace  // one for each unit or container
 	Devices []string // below /dev
+	// Privileged is true if a container may use devices that it does not name.
+	Privileged bool
 }
 
 // Missing returns an error that names the first of these files that this device lacks.

@@ -196,12 +196,16 @@ func Flags(s Spec) (flags []string) {
 	flag("access", s.Access)
 	flag("ip", s.Address)
 	flag("prefer", s.Prefer)
-	flag("on-stop", s.OnStop)
+	if s.OnStop == "" && len(s.Units) > 0 {
+		flag("on-stop", api.OnStopMove)
+	}
 	if s.TTLMS != 0 {
 		flag("ttl", TTL(s).String())
 	}
 	if s.Freeze {
 		flags = append(flags, "--freeze")
+	} else if len(s.Data) > 0 && !s.Fast {
+		flag("freeze", "false")
 	}
 	if s.Fast {
 		flags = append(flags, "--fast")

@@ -73,16 +73,18 @@ type part struct {
 		Target    int
 		Protocol  string
 	}
-	Networks  map[string]attachment
-	Labels    map[string]string
-	DependsOn map[string]dependency    `json:"depends_on"`
-	PreStart  []struct{ Image string } `json:"pre_start"`
-	PostStart []struct{}               `json:"post_start"`
-	StopGrace string                   `json:"stop_grace_period"`
-	Devices   []device
-	Scale     *int
-	Deploy    struct{ Replicas *int }
-	Volumes   []struct {
+	Networks    map[string]attachment
+	Labels      map[string]string
+	DependsOn   map[string]dependency    `json:"depends_on"`
+	PreStart    []struct{ Image string } `json:"pre_start"`
+	PostStart   []struct{}               `json:"post_start"`
+	StopGrace   string                   `json:"stop_grace_period"`
+	Devices     []device
+	Privileged  bool
+	DeviceRules []string `json:"device_cgroup_rules"`
+	Scale       *int
+	Deploy      struct{ Replicas *int }
+	Volumes     []struct {
 		Type, Source, Target string
 		ReadOnly             bool `json:"read_only"`
 	}

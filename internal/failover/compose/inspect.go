@@ -106,6 +106,8 @@ func (p *Project) Survey(ctx context.Context) (failover.Survey, error) {
 	}
 	survey := failover.Survey{Active: slices.ContainsFunc(all, container.alive), Devices: p.devices(p.Parts()...), Traces: p.traces(ctx, all, info.DockerRootDir)}
 	for i, name := range p.Parts() {
+		settings := p.config.Services[name]
+		survey.Privileged = survey.Privileged || settings.Privileged || len(settings.DeviceRules) > 0
 		if survey.Traces[i].Added, err = p.addedFiles(ctx, name, all); err != nil {
 			return failover.Survey{}, err
 		}

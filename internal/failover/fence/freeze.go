@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"syscall"
 
+	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/lease"
 	"github.com/edgeraft/edgeraft/internal/sys/proctree"
 	"github.com/edgeraft/edgeraft/raft"
@@ -37,6 +38,16 @@ func (s Slice) CheckFreeze() error {
 		return errors.New("a pause needs Linux 5.2 with cgroup v2")
 	}
 	return nil
+}
+
+// CheckKernelFreezes is CheckFreeze for a service that has no slice yet.
+func CheckKernelFreezes(root failover.Root) (err error) {
+	for _, hierarchy := range hierarchies {
+		if err = Slice(filepath.Join(root.Path(hierarchy), "system.slice")).CheckFreeze(); err == nil {
+			break
+		}
+	}
+	return err
 }
 
 // Frozen reports whether the slice is frozen, or about to be.

@@ -65,6 +65,9 @@ func (o *Observer) Observe(ctx context.Context, traces []failover.Trace, spec se
 		for _, pid := range t.Processes {
 			open = append(open, l.writtenBy(pid)...)
 		}
+		if o.Thorough {
+			part.Hardware = l.hardwareOf(t)
+		}
 		if part.Container {
 			l.rights = nil
 			part.Places = l.ofContainer(t, open)

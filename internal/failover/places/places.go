@@ -19,6 +19,8 @@ type Part struct {
 	Places    []Place
 	// Aliases has the paths with a symbolic link that the look at a unit has met, each with its folder.
 	Aliases map[string]string
+	// Hardware has the device files that the part uses. Only a thorough look finds them.
+	Hardware []string
 }
 
 // Clue is a set of reasons to think that a place has data.

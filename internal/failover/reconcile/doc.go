@@ -2,7 +2,7 @@
 //
 //  1. A person's last command for a part stands, whichever client has sent it, through outages, boots and new
 //     supervisors, and when the service returns after a reboot. A command that has failed does not count.
-//  2. A person's command moves no Compose project, and no service with --on-stop wait. A part that fails at a person's
+//  2. A person's command moves no service, apart from a unit with --on-stop move. A part that fails at a person's
 //     start stays here for that person. No part that works is stopped because another one fails: the service is only
 //     handed over when none of its parts works, or when its --check fails.
 //  3. A part starts when the parts that it needs are ready. A stopped part holds its dependents back, unless a person

@@ -51,7 +51,7 @@ func (d *decision) end(e Ending) {
 }
 
 // commandKeepsServiceHere reports whether the service stays on this device after a person's command for a part (rule
-// 2). Only the stop of a unit without --on-stop wait moves it.
+// 2). Only the stop of a unit with --on-stop move moves it.
 func (d *decision) commandKeepsServiceHere(p *part) bool { return d.OnStopWait || !p.Unit }
 
 // handsOver reports whether a person's stop of this part moves the service to a standby.

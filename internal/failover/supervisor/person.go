@@ -34,7 +34,7 @@ func (s *supervisor) AwaitsPerson() bool {
 // CutShort implements replication.Program.
 func (w *workload) CutShort() bool { return w.cutShort.Load() }
 
-// StoppedToMove reports whether a person has stopped a unit without --on-stop wait, and no process is left.
+// StoppedToMove reports whether a person has stopped a unit with --on-stop move, and no process is left.
 func (s *supervisor) StoppedToMove() bool {
 	if !s.slice.Empty() || len(s.units) == 0 {
 		return false
