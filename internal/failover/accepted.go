@@ -60,6 +60,9 @@ func ReferenceFile(name string) string { return filepath.Join(AcceptedDir, name,
 // ProvenFile returns the path of the changes of architecture after which the service has run well here.
 func ProvenFile(name string) string { return filepath.Join(AcceptedDir, name, "architectures.json") }
 
+// LeftDataFile returns the path of the list of places whose data stays on this device.
+func LeftDataFile(name string) string { return filepath.Join(AcceptedDir, name, "left.json") }
+
 // AcceptedNames returns the names of this device's services. Every user may call it.
 func AcceptedNames() []string { return Root("").AcceptedNames() }
 

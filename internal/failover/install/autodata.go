@@ -67,6 +67,8 @@ func (d *draft) chooseObserved(ctx context.Context, agree func(context.Context, 
 		if yes {
 			d.choose(c.Place)
 			proven = true
+		} else {
+			d.Spec.Meant = addMeant(d.Spec.Meant, []string{c.Label()})
 		}
 	}
 	var reasons []string

@@ -30,6 +30,8 @@ type Device struct {
 	ChooseSide func(context.Context) (Side, error)
 	// Agree, if not nil, asks a person whether --data auto may take a folder.
 	Agree func(ctx context.Context, question string) (bool, error)
+	// Typed has the arguments of the command, so that a refusal can offer a corrected one.
+	Typed []string
 	// AgentFolders has the folders with the agent's database and key.
 	AgentFolders []string
 	// Grants has the grants that --access may name.

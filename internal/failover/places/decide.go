@@ -185,6 +185,8 @@ func judgeFolder(p Place, moving []string) (Verdict, string) {
 	switch {
 	case p.Service != "":
 		return Stays, "it overlaps with a folder of the service " + p.Service + ", which may run on another device"
+	case p.Kind == File && p.Clues&Mounted != 0:
+		return Strands, "it is a single file, and only folders are replicated. Mount a folder in its place, or add :ro if the program only reads it"
 	case p.Kind == File:
 		return Strands, "it is a single file, and only folders are replicated"
 	case p.Inner != "":
@@ -209,13 +211,36 @@ func judgeFolder(p Place, moving []string) (Verdict, string) {
 // one, unless the service declares it.
 func (p Place) Proven() bool { return p.Files > 0 || p.Clues&(Mounted|State) != 0 }
 
-// Lost reports whether the place has data that does not follow. A folder that a container may write has data as soon as
-// it has a file. Any other place may be configuration, so it counts only if it was written after a time.
+// mayLose reports whether the place does not follow, although it is meant for lasting data.
+func (d Decision) mayLose() bool {
+	return (d.Verdict == Take || d.Verdict == Ask || d.Verdict == Strands) && !transientTarget(d.Target)
+}
+
+// Lost reports whether the place has data that does not follow. A file with settings is compared by the standbys, so
+// it counts only if it was written after a time.
 func (d Decision) Lost(since time.Time) bool {
-	data := d.Verdict == Take || d.Verdict == Ask || d.Verdict == Strands
-	filledMount := d.Clues&Mounted != 0 && d.Kind == Folder && !d.Changed.IsZero()
-	written := filledMount || d.Changed.After(since)
-	return data && written && !transientTarget(d.Target)
+	if d.isSettings() {
+		return d.mayLose() && d.Changed.After(since)
+	}
+	return d.mayLose() && (!d.Changed.IsZero() || d.Kind == Layer)
+}
+
+// AtRisk is Lost before the service runs, when a volume or a StateDirectory= may still be empty.
+func (d Decision) AtRisk() bool {
+	declared := d.Files == 0 && d.Clues&(Mounted|State) != 0
+	return !d.isSettings() && (d.Lost(time.Time{}) || (d.mayLose() && declared))
+}
+
+// isSettings reports whether the place is a single file whose name is that of configuration. JSON often has data.
+func (p Place) isSettings() bool {
+	name := cmp.Or(p.Target, p.Path)
+	switch end := path.Ext(name); {
+	case p.Kind != File || end == ".json":
+		return false
+	case end == "":
+		return fspath.Within(name, "/etc")
+	}
+	return hasSuffix(name, settingSuffixes)
 }
 
 // folderWith returns the one of folders that has p, or "".

@@ -87,9 +87,12 @@ func TestDecideTakesEachFolderOnce(t *testing.T) {
 	}
 }
 
-func TestFilesInAMountedFolderAreLostAtAnyAge(t *testing.T) {
+func TestDataIsLostAtAnyAge(t *testing.T) {
 	added := time.Unix(1000, 0)
 	old := Content{Files: 1, Changed: added.Add(-time.Hour)}
+	file := func(target string, content Content) Decision {
+		return Decision{Verdict: Strands, Place: Place{Target: target, Clues: Mounted, Kind: File, Content: content}}
+	}
 	for name, c := range map[string]struct {
 		Decision
 		want bool
@@ -98,29 +101,16 @@ func TestFilesInAMountedFolderAreLostAtAnyAge(t *testing.T) {
 		"an anonymous volume": {Decision{Verdict: Strands, Place: Place{Clues: Mounted, Kind: Folder, Content: old}}, true},
 		"an empty mount":      {Decision{Verdict: Take, Place: Place{Clues: Mounted, Kind: Folder}}, false},
 		"a read-only mount":   {Decision{Verdict: Stays, Place: Place{Clues: Mounted, Kind: Folder, Content: old}}, false},
-		"a mounted file":      {Decision{Verdict: Strands, Place: Place{Clues: Mounted, Kind: File, Content: old}}, false},
-		"a folder of a unit":  {Decision{Verdict: Take, Place: Place{Clues: Owned, Kind: Folder, Content: old}}, false},
+		"a folder of a unit":  {Decision{Verdict: Take, Place: Place{Clues: Owned, Kind: Folder, Content: old}}, true},
+		"a cache":             {Decision{Verdict: Take, Place: Place{Target: "/app/cache", Clues: Mounted, Kind: Folder, Content: old}}, false},
+		"a database file":     {file("/etc/pihole/gravity.db", old), true},
+		"certificates":        {file("/etc/traefik/acme.json", old), true},
+		"settings":            {file("/mosquitto/config/mosquitto.conf", old), false},
+		"settings in /etc":    {file("/etc/caddy/Caddyfile", old), false},
+		"rewritten settings":  {file("/app/configuration.yaml", Content{Files: 1, Changed: added.Add(time.Second)}), true},
 	} {
 		if got := c.Lost(added); got != c.want {
 			t.Errorf("%s counts as lost data: %t", name, got)
 		}
-	}
-}
-
-func TestLost(t *testing.T) {
-	added := time.Unix(1000, 0)
-	later := Content{Changed: added.Add(time.Second)}
-	var got []bool
-	for _, d := range []Decision{
-		{Verdict: Take, Place: Place{Content: later}},
-		{Verdict: Strands, Place: Place{Content: later, Target: "/data"}},
-		{Verdict: Take, Place: Place{Content: Content{Changed: added}}},
-		{Verdict: Stays, Place: Place{Content: later}},
-		{Verdict: Take, Place: Place{Content: later, Target: "/app/cache"}},
-	} {
-		got = append(got, d.Lost(added))
-	}
-	if fmt.Sprint(got) != "[true true false false false]" {
-		t.Error(got)
 	}
 }

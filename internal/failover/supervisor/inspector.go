@@ -66,6 +66,7 @@ type inspector struct {
 func newInspector(s *supervisor) *inspector {
 	i := &inspector{
 		supervisor: s, yields: s.accepted.Yields, began: time.Now(), lastFine: time.Now(), changedRole: time.Now(),
+		written:   dataWatch{left: loadLeftData(failover.LeftDataFile(s.name))},
 		files:     &conffile.Reader{Follows: s.accepted.Spec.Data},
 		reference: openReference(s.agent, s.accepted.Spec, failover.ReferenceFile(s.name), failover.ProvenFile(s.name)),
 	}

@@ -1,0 +1,87 @@
+package supervisor
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/failover/places"
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+)
+
+const (
+	maxLeftPlaces = 16
+	maxLeftBytes  = 256 << 10
+)
+
+// leftPlace is a place with data that does not follow the service.
+type leftPlace struct {
+	Label string `json:"label"`
+	// Why is the reason why it cannot be copied, or "" if it can.
+	Why string `json:"why,omitempty"`
+}
+
+// leftData has the places that this device found when it last ran the service. It is kept on the card, because it
+// matters most after a failover, when the next holder may find nothing in those places.
+type leftData struct {
+	path   string
+	places []leftPlace
+}
+
+func loadLeftData(path string) leftData {
+	l := leftData{path: path}
+	if err := smallfile.ReadJSON(path, maxLeftBytes, &l.places); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		logf("data that has stayed behind is not reported until the service runs here: %v", err)
+	}
+	return l
+}
+
+// replace writes to the card only after a change.
+func (l *leftData) replace(spec service.Spec, lost []places.Decision) {
+	var found []leftPlace
+	for _, d := range lost {
+		if service.Meant(spec, d.Label()) || service.Meant(spec, d.Newest) || len(found) == maxLeftPlaces {
+			continue
+		}
+		place := leftPlace{Label: d.Label()}
+		if d.Verdict == places.Strands {
+			place.Why = d.Why
+		}
+		found = append(found, place)
+	}
+	if slices.Equal(found, l.places) {
+		return
+	}
+	l.places = found
+	if err := smallfile.ReplaceJSON(l.path, found); err != nil {
+		logf("data that stays behind is reported only until this supervisor ends: %v", err)
+	}
+}
+
+// warnings names the first place that is neither copied nor accepted. A report has room for few warnings.
+func (l *leftData) warnings(spec service.Spec, holds bool) []api.ServiceWarning {
+	i := slices.IndexFunc(l.places, func(p leftPlace) bool {
+		return !service.Meant(spec, p.Label) && !fspath.WithinAny(p.Label, spec.Data...)
+	})
+	if i < 0 {
+		return nil
+	}
+	p := l.places[i]
+	w := api.ServiceWarning{Cause: api.CauseStaysBehind, Subject: p.Label, Text: fmt.Sprintf("data in %s stays behind at a failover", p.Label)}
+	switch {
+	case !holds:
+		w.Text = fmt.Sprintf("data in %s has stayed on this device, so the service lacks it anywhere else; move the service back", p.Label)
+		w.Next = format.Command("sudo edgeraft service move %s DEVICE   or, if that is meant: sudo edgeraft service add %[1]s --accept %s", spec.Name, p.Label)
+	case p.Why != "":
+		w.Text += "; " + p.Why
+		w.Next = format.Command("sudo edgeraft service add %s --accept %s   if that is meant", spec.Name, p.Label)
+	default:
+		w.Next = format.Command("sudo edgeraft service add %s --data %s"+onStopAdvice(spec)+"   or, if that is meant: --accept %s", spec.Name, p.Label, p.Label)
+	}
+	return []api.ServiceWarning{w}
+}
