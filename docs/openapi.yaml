@@ -1667,6 +1667,7 @@ components:
         meant: {type: array, items: {type: string}, description: "The names that were given to [`--accept`](reference/service-rules.md#what---accept-takes)."}
         images: {type: array, items: {$ref: "#/components/schemas/UsedImage"}, description: The images that last used the data.}
         unfinished: {type: boolean, description: The migration by these images has not yet succeeded.}
+        packages: {type: array, items: {$ref: "#/components/schemas/UsedImage"}, description: "The packages that last used the data, each with the name of its unit as the part."}
         returns_to: {type: array, items: {type: string}, description: The IDs of the devices to which the service returns after their reboot.}
         reserved_for: {type: string, description: The ID of a device that has shut down while the service waited for a person. No other device starts it.}
         version: {type: integer, format: int64, description: The index of the last change of the definition.}

@@ -40,7 +40,9 @@ type ServiceSpec struct {
 	// Images has the images that have last run on the folders. The holder keeps it up to date, and no older
 	// image starts by itself.
 	Images []UsedImage `json:"images,omitempty"`
-	// Unfinished is true while a migration by these images has not ended well.
+	// Packages is the same for the packages of the units. Part is the name of the unit.
+	Packages []UsedImage `json:"packages,omitempty"`
+	// Unfinished is true while a migration by the Images has not ended well.
 	Unfinished bool `json:"unfinished,omitempty"`
 
 	// ReturnsTo has the IDs of the devices that the service has left at their shutdown. It returns to the first one
@@ -70,7 +72,7 @@ const (
 	OnStopWait = "wait" // the service stays on the holder, until a person starts it again
 )
 
-// UsedImage is the image of one part of a Compose project. All fields but Part and Name may be unknown.
+// UsedImage is the image of one part of a Compose project, or the package of a unit. All fields but Part and Name may be unknown.
 type UsedImage struct {
 	Part    string `json:"part"`
 	Name    string `json:"name"`

@@ -57,7 +57,7 @@ var serviceStartCommand = command{
 	summary: "start a service that is stopped or failing",
 	example: "sudo edgeraft service start redis-server",
 	define: func(fs *flag.FlagSet) action {
-		older := fs.Bool("older-images", false, "you have restored data from before the last upgrade: let a device start its older images on it")
+		older := fs.Bool("older-images", false, "you have restored data from before the last upgrade: let a device start its older images or packages on it")
 		return func(ctx context.Context, inv *invocation) error {
 			if *older {
 				return inv.withService(ctx, control.Cluster.StartOlder)

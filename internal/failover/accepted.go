@@ -119,6 +119,7 @@ func (a Accepted) Encode() ([]byte, error) {
 	a.Spec.PinnedTo = ""
 	a.Spec.Restarts = 0
 	a.Spec.Images = nil
+	a.Spec.Packages = nil
 	a.Spec.Unfinished = false
 	a.Spec.ReturnsTo = nil
 	a.Spec.ReservedFor = ""

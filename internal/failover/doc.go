@@ -4,8 +4,8 @@
 // rights, and imports none of them. What it must know of services is in package service.
 //
 // This package has what they share: the definition that root has accepted (Accepted), the interface to systemd and Docker
-// (Resource), the record of the images that have used the data (images.go), the return after a reboot (home.go), and the
-// folders that no option may name (folders.go).
+// (Resource), the record of the images and packages that have used the data (images.go, packages.go), the return after a
+// reboot (home.go), and the folders that no option may name (folders.go).
 //
 // # A program under a lock
 //

@@ -40,6 +40,18 @@ func Changing() bool {
 	return unix.FcntlFlock(f.Fd(), unix.F_GETLK, &lock) == nil && lock.Type != unix.F_UNLCK
 }
 
+// ChangedWithin reports whether a package may have changed within a time.
+func ChangedWithin(d time.Duration) bool {
+	info, err := os.Stat(statusFile)
+	return err == nil && (time.Since(info.ModTime()) < d || Changing())
+}
+
+// Version returns the present Package.Version of a package, also while dpkg is at work, or "".
+func Version(ctx context.Context, name string) string {
+	versions, _ := command.Output(ctx, "dpkg-query", "--show", `--showformat=${source:Upstream-Version}\n`, "--", name)
+	return command.LastLine(versions)
+}
+
 // Owner remembers the package of one file until any package changes, because the search reads all lists
 // of files.
 type Owner struct {

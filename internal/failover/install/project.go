@@ -141,6 +141,9 @@ func (d *draft) weigh(changes compose.Changes) error {
 
 // lookAtImages compares the images with those that have used the data.
 func (d *draft) lookAtImages(ctx context.Context) error {
+	if len(d.Spec.Data) == 0 {
+		d.Spec.Packages = nil
+	}
 	if d.Spec.Compose == "" || len(d.Spec.Data) == 0 {
 		d.Spec.Images = nil
 		return nil

@@ -14,6 +14,14 @@ func olderPackage(p, other Program) bool {
 	return compareVersions(p.Version, other.Version) < 0
 }
 
+// OlderRelease reports whether a package is of an earlier release of its makers. What follows a plus sign, as in
+// 248+deb12u1, is the work of a distribution.
+func (p Program) OlderRelease(other Program) bool {
+	p.Version, _, _ = strings.Cut(p.Version, "+")
+	other.Version, _, _ = strings.Cut(other.Version, "+")
+	return olderPackage(p, other)
+}
+
 // numbered reports whether a version has an order, unlike "latest" or the hash of a commit.
 func numbered(version string) bool {
 	number, rest := cutDigits(strings.TrimPrefix(version, "v"))

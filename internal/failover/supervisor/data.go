@@ -42,6 +42,7 @@ func (s *supervisor) startData() (stop func()) {
 	data.Start()
 	s.data = data
 	s.onChosenData = data.BeganOnChoice
+	s.afterStop = s.recordPackages
 	return func() {
 		s.reporter.Set(api.ProgramNotReady, "its supervisor ends", reason.Reason{Cause: api.CauseNoSupervisor}, 0)
 		// The last version and the replay of the journal may take longer than systemd allows for a stop.

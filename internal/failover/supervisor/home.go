@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -34,13 +35,14 @@ func reservation(order api.ServiceOrder) error {
 	return reason.With(api.CauseReserved, "", err)
 }
 
-// checkReservation asks the agent, because the lock may get here before the order does.
-func (s *supervisor) checkReservation(ctx context.Context) error {
+// checkArrival returns the reason why the service must not come to this device. It asks the agent, because the lock may
+// get here before the order does.
+func (s *supervisor) checkArrival(ctx context.Context) error {
 	order, err := s.agent.Service(ctx, s.name, "")
 	if err != nil {
 		return fmt.Errorf("read the definition: %w", err)
 	}
-	return reservation(order)
+	return cmp.Or(reservation(order), s.checkPackages(&order))
 }
 
 // noteDormancy tells a person's stop from that of a shutdown, in which systemd stops the units beside their supervisor.

@@ -162,6 +162,7 @@ func (i *inspector) publish(ctx context.Context, o observation) readiness {
 	v := weigh(i.name, differences.Without(i.meant()), holds)
 	v.problem = cmp.Or(o.problem, v.problem, i.awaitRouter(ctx, o.address != nil))
 	v.unfreezable = o.unfreezable
+	v.packages = failover.PackagesOf(o.profile)
 	v.noAddress = o.address != nil
 	if last := i.inspected.Load(); last != nil {
 		if last.problem != nil && v.problem == nil {
@@ -178,6 +179,7 @@ func (i *inspector) publish(ctx context.Context, o observation) readiness {
 	})
 	i.inspected.Store(&v)
 	i.replan.Wake() // the warnings may run Compose, and a lock stays reserved for a restart only briefly
+	i.recordPackages(ctx)
 	warnings := slices.Concat(i.addressWarnings(o.address), i.warnings(ctx), i.pullWarnings(), leftBehind, i.folderWarnings(ctx))
 	for _, fault := range o.faults.Without(i.meant()) {
 		warnings = append(warnings, api.ServiceWarning{Cause: api.CauseSetupFault, Subject: fault.Subject, Text: fault.Text})

@@ -22,7 +22,7 @@ type facts struct {
 	pinned   *service.Spec     // the definition that was stored with a pin, or nil
 	survivor *service.Spec     // the definition of a run of an earlier supervisor, or nil
 	problem  error             // of the last inspection
-	older    error             // an image is older than one that has used the data
+	older    error             // an image or package is older than one that has used the data
 	byHand   bool              // a person has started containers that wait for the next run
 	holds    bool
 	lone     lonePhase

@@ -102,6 +102,12 @@ func (r *run) role() reconcile.Role {
 	return reconcile.Holding
 }
 
+func (r *run) hasOpened() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.opened
+}
+
 // follow takes what a run must not miss of a round.
 func (r *run) follow(decided round) {
 	if decided.End != nil {
@@ -200,6 +206,9 @@ func (r *run) end(alive context.Context, why reconcile.Ending) {
 	}
 	if err != nil && alive.Err() == nil {
 		logf("the service is killed, because its orderly stop failed: %v", err)
+	}
+	if r.afterStop != nil {
+		r.afterStop(alive)
 	}
 	r.Allow(0)
 	for !r.tryClear() {

@@ -41,7 +41,7 @@ func (d retryingData) Admit(ctx context.Context, wait time.Duration) (string, er
 // Take implements runner.Data. It goes on until the folders have files, or a person asks for a start.
 func (d retryingData) Take(ctx context.Context, token uint64, pinned bool) error {
 	if arrives := !pinned && !d.s.ranLast(); arrives {
-		if err := d.s.checkReservation(ctx); err != nil {
+		if err := d.s.checkArrival(ctx); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 
@@ -34,6 +35,8 @@ type workload struct {
 	reconciler *reconciler
 	// onChosenData reports whether the run begins on a state that a person has chosen. It is nil without replicated folders.
 	onChosenData func() bool
+	// afterStop is called when the parts of a run have stopped, while the lease lasts. It is nil without replicated folders.
+	afterStop func(context.Context)
 
 	current  atomic.Pointer[run]           // nil between two runs
 	pausable atomic.Pointer[run]           // the run in which no part starts, or nil
