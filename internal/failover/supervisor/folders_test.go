@@ -6,25 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgeraft/edgeraft/internal/failover/places"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
-
-func TestWarningOfLostData(t *testing.T) {
-	lost := []places.Decision{
-		{Verdict: places.Take, Place: places.Place{Path: "/srv/a", Content: places.Content{Newest: "/srv/a/db"}}},
-		{Verdict: places.Strands, Why: "its volume has no name", Place: places.Place{Target: "/app/db", Content: places.Content{Newest: "/d/volumes/3f/_data/x"}}},
-	}
-	for meant, want := range map[string]string{
-		"/srv/ab":        "--data /srv/a   or, if that is meant: --accept /srv/a",
-		"/srv":           "its volume has no name sudo edgeraft service add hub --accept /app/db",
-		"/srv/a/db /app": "[]",
-	} {
-		if got := fmt.Sprint(lostData(service.Spec{Name: "hub", Meant: strings.Fields(meant)}, lost)); !strings.Contains(got, want) {
-			t.Errorf("with --accept %s: %s", meant, got)
-		}
-	}
-}
 
 func TestWarningOfRefusedFolders(t *testing.T) {
 	for want, spec := range map[string]service.Spec{
@@ -60,7 +43,7 @@ func TestWarningOfMisreadFolders(t *testing.T) {
 
 func TestAdviceForTheDataOfAUnitWaitsAfterAStop(t *testing.T) {
 	spec := service.Spec{Name: "wiki", Units: []string{"wiki.service"}, Data: []string{"/var/log"}}
-	for _, w := range append(refusedFolders(spec), lostData(spec, make([]places.Decision, 1))...) {
+	for _, w := range append(refusedFolders(spec), (&leftData{places: []leftPlace{{Label: "/srv/a"}}}).warnings(spec, nil)...) {
 		if !strings.Contains(w.Next, "--on-stop wait") {
 			t.Error(w.Next)
 		}

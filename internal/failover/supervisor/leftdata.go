@@ -64,7 +64,8 @@ func (l *leftData) replace(spec service.Spec, lost []places.Decision) {
 }
 
 // warnings names the first place that is neither copied nor accepted. A report has room for few warnings.
-func (l *leftData) warnings(spec service.Spec, holds bool) []api.ServiceWarning {
+// While the service runs elsewhere, formerHolder returns the name of this device. Otherwise it is nil.
+func (l *leftData) warnings(spec service.Spec, formerHolder func() string) []api.ServiceWarning {
 	i := slices.IndexFunc(l.places, func(p leftPlace) bool {
 		return !service.Meant(spec, p.Label) && !fspath.WithinAny(p.Label, spec.Data...)
 	})
@@ -74,9 +75,10 @@ func (l *leftData) warnings(spec service.Spec, holds bool) []api.ServiceWarning 
 	p := l.places[i]
 	w := api.ServiceWarning{Cause: api.CauseStaysBehind, Subject: p.Label, Text: fmt.Sprintf("data in %s stays behind at a failover", p.Label)}
 	switch {
-	case !holds:
-		w.Text = fmt.Sprintf("data in %s has stayed on this device, so the service lacks it anywhere else; move the service back", p.Label)
-		w.Next = format.Command("sudo edgeraft service move %s DEVICE   or, if that is meant: sudo edgeraft service add %[1]s --accept %s", spec.Name, p.Label)
+	case formerHolder != nil:
+		w.Text = fmt.Sprintf("data in %s has stayed on this device, and the service runs without it", p.Label)
+		w.Next = format.Command("sudo edgeraft service move %s %s   or, if that is meant: sudo edgeraft service add %[1]s --accept %[3]s",
+			spec.Name, formerHolder(), p.Label)
 	case p.Why != "":
 		w.Text += "; " + p.Why
 		w.Next = format.Command("sudo edgeraft service add %s --accept %s   if that is meant", spec.Name, p.Label)

@@ -243,6 +243,8 @@ func (r *reference) ask(ctx context.Context, device string, request profile.Requ
 }
 
 func (r *reference) nameOf(ctx context.Context, device string) string {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
 	members, _ := r.agent.Members(ctx) // the name is only a label
 	for _, m := range members.Members {
 		if m.ID == device {

@@ -1,0 +1,48 @@
+package supervisor
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/failover/places"
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+var lostPlaces = []places.Decision{
+	{Verdict: places.Take, Place: places.Place{Path: "/srv/a", Content: places.Content{Newest: "/srv/a/db"}}},
+	{Verdict: places.Strands, Why: "its volume has no name", Place: places.Place{Target: "/app/db", Content: places.Content{Newest: "/d/volumes/3f/_data/x"}}},
+}
+
+func TestWarningOfLeftData(t *testing.T) {
+	for meant, want := range map[string]string{
+		"/srv/ab":        "--data /srv/a   or, if that is meant: --accept /srv/a",
+		"/srv":           "its volume has no name sudo edgeraft service add hub --accept /app/db",
+		"/srv/a/db /app": "[]",
+	} {
+		spec := service.Spec{Name: "hub", Meant: strings.Fields(meant)}
+		left := loadLeftData(t.TempDir() + "/left.json")
+		left.replace(spec, lostPlaces)
+		if got := fmt.Sprint(left.warnings(spec, nil)); !strings.Contains(got, want) {
+			t.Errorf("with --accept %s: %s", meant, got)
+		}
+	}
+}
+
+func TestWarningOfLeftDataOutlastsAFailover(t *testing.T) {
+	path := t.TempDir() + "/left.json"
+	spec := service.Spec{Name: "hub"}
+	holder := loadLeftData(path)
+	holder.replace(spec, lostPlaces)
+
+	rebooted := loadLeftData(path)
+	name := func() string { return "attic" }
+	if got := fmt.Sprint(rebooted.warnings(spec, name)); !strings.Contains(got, "/srv/a has stayed") || !strings.Contains(got, "service move hub attic") {
+		t.Errorf("after the failover: %s", got)
+	}
+	spec.Data = []string{"/srv/a"}
+	spec.Meant = []string{"/app/db"}
+	if got := rebooted.warnings(spec, name); got != nil {
+		t.Errorf("after --data and --accept: %v", got)
+	}
+}
