@@ -102,7 +102,7 @@ func TestFarewell(t *testing.T) {
 		{service.Spec{Name: "ha", Compose: "/srv/ha.yaml"}, nil, "docker compose --file ha.yaml up -d"},
 	} {
 		text := strings.Join(removalNotes(c.spec, c.k), "\n")
-		if !strings.Contains(text, c.want) || strings.Contains(text, "as it was before") != (len(c.spec.Data) == 0) {
+		if !strings.Contains(text, c.want) {
 			t.Errorf("%+v: want %q in:\n%s", c.k, c.want, text)
 		}
 	}

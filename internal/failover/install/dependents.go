@@ -33,19 +33,6 @@ func (d *Device) lookAtDependents(ctx context.Context, draft *draft) error {
 	return nil
 }
 
-// warnUngated names the jobs from which a removal has taken their gates.
-func (d *Device) warnUngated(ctx context.Context, spec service.Spec) {
-	all, err := d.Systemd.Dependents(ctx, spec)
-	if err != nil {
-		d.Say("Units that require %s may now run without it: %v; see: systemctl list-timers", spec.Name, err)
-	}
-	for _, dependent := range all {
-		if note := dependent.RemovalNote(spec.Name); note != "" {
-			d.Say("%s", note)
-		}
-	}
-}
-
 func (d *Device) gateJobs(ctx context.Context, draft *draft) error {
 	changed, err := draft.jobGates.Install(d.Root, draft.Spec.Name)
 	if err != nil || !changed {

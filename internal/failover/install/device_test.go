@@ -106,7 +106,7 @@ func (w *world) Status(context.Context) (api.Status, error) {
 	if slices.Contains(w.spec.Units, "slow.service") {
 		s.State = api.ServiceStarting
 	}
-	return api.Status{Services: []api.Service{s}}, nil
+	return api.Status{Node: api.Node{ID: "here"}, Services: []api.Service{s}}, nil
 }
 
 func (w *world) Data(context.Context, string, string) (api.DataSet, error) {
@@ -131,7 +131,7 @@ func (w *world) Describe(_ context.Context, unit string) (systemd.Description, e
 	if unit == "missing.service" {
 		return systemd.Description{}, errors.New("there is no such unit")
 	}
-	return systemd.Description{Name: unit, Survey: failover.Survey{Active: w.active[unit]}}, nil
+	return systemd.Description{Name: unit, EnabledBy: []string{unit}, Survey: failover.Survey{Active: w.active[unit]}}, nil
 }
 
 func (w *world) Dependents(context.Context, service.Spec) ([]systemd.Dependent, error) {

@@ -103,10 +103,3 @@ func TestUndoStartsTheUnitAfterAFailedReload(t *testing.T) {
 		t.Errorf("the calls were %q, and the definition is %v", w.calls, w.spec)
 	}
 }
-
-func TestCleanUpDisablesWhatStartsTheUnit(t *testing.T) {
-	units := []systemd.Description{{Name: "postgresql@17-main.service", Leaders: []string{"postgresql.service"}}}
-	if got := cleanUp("postgresql", units)[0]; got != "sudo systemctl disable postgresql@17-main.service postgresql.service" {
-		t.Error(got)
-	}
-}

@@ -12,7 +12,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/failover/compose"
 	"github.com/edgeraft/edgeraft/internal/failover/control"
 	"github.com/edgeraft/edgeraft/internal/failover/memory"
-	"github.com/edgeraft/edgeraft/internal/failover/systemd"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -128,40 +127,9 @@ func (d *Device) runAlone(ctx context.Context, spec service.Spec, s api.Service,
 	}
 	d.sayHistoryStays(spec)
 	if len(others) > 0 {
-		d.Say("It cannot start on %s, also not after a reboot. Before you remove edgeraft there, and to clean up, type there:", strings.Join(others, ", "))
-		for _, line := range cleanUp(spec.Name, d.describeAll(ctx, spec.Units)) {
-			d.Say("  %s", line)
-		}
+		d.Say("It cannot start on %s, also not after a reboot. To clean up, type there: sudo edgeraft service remove %s", strings.Join(others, ", "), spec.Name)
 	}
 	return started
-}
-
-// cleanUp returns the commands that take a service off a former standby without starting it.
-func cleanUp(name string, units []systemd.Description) (lines []string) {
-	var starters []string
-	for _, u := range units {
-		for _, starter := range append([]string{u.Name}, u.Leaders...) {
-			if !slices.Contains(starters, starter) {
-				starters = append(starters, starter)
-			}
-		}
-	}
-	if len(starters) > 0 {
-		lines = append(lines, "sudo systemctl disable "+strings.Join(starters, " "))
-	}
-	return append(lines, "sudo edgeraft service remove "+name)
-}
-
-// describeAll gives only the name of a unit about which systemd tells nothing.
-func (d *Device) describeAll(ctx context.Context, units []string) (all []systemd.Description) {
-	for _, name := range units {
-		u, err := d.Systemd.Describe(ctx, name)
-		if err != nil {
-			u.Name = name
-		}
-		all = append(all, u)
-	}
-	return all
 }
 
 // startPlain starts the units and the Compose project, and enables the units as the supervisor was.

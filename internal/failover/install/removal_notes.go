@@ -39,7 +39,7 @@ func (d *Device) dataCopies(ctx context.Context, spec service.Spec) *control.Dat
 func removalNotes(spec service.Spec, k *control.DataCopies) []string {
 	name := spec.Name
 	if len(spec.Data) == 0 {
-		lines := []string{name + " is as it was before, and stopped on this device."}
+		lines := []string{name + " is stopped on this device."}
 		if spec.Compose != "" {
 			lines = append(lines, "If no other device runs it: "+startHint(spec))
 		}

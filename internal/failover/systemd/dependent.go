@@ -125,13 +125,25 @@ func (d Dependent) Note(at Place) string {
 	return fmt.Sprintf("%s depends on %s, and stays on this device while %s is elsewhere. %s. If that is meant: %s", d.label(), d.On, at.Service, d.cures(at), accept)
 }
 
-// RemovalNote returns the words of `service remove`, or "" for a unit that loses no guard or is not in use.
-func (d Dependent) RemovalNote(name string) string {
-	if !d.Guarded() || !d.Enabled {
+// Starters returns what `service remove` disables, because the unit loses its guard and would start the service.
+func (d Dependent) Starters() []string {
+	switch {
+	case !d.Guarded() || !d.Enabled:
+		return nil
+	case len(d.Triggers) > 0:
+		return d.Triggers
+	}
+	return []string{d.Name}
+}
+
+// RemovalNote returns the words of `service remove` about a program that has run here without the service all along, and so
+// stays enabled. It is "" for any other unit.
+func (d Dependent) RemovalNote() string {
+	if d.Guarded() || !d.Enabled {
 		return ""
 	}
-	return fmt.Sprintf("%s now runs on this device even while %s is elsewhere. Where it should not: sudo systemctl disable --now %s",
-		d.label(), name, cmp.Or(strings.Join(d.Triggers, " "), d.Name))
+	return fmt.Sprintf("%s depends on %s, and would start a second copy of it here. Drop that dependency, or type: sudo systemctl disable %s",
+		d.label(), d.On, cmp.Or(strings.Join(d.Triggers, " "), d.Name))
 }
 
 // torn is the warning for a job whose services are on different devices.
