@@ -38,7 +38,7 @@ func setUpEdgeraft(s *systemd.Site) {
 		m.InstallPackage(deb)
 	}
 	systemd.Form(s.T, s.Machines)
-	s.Machines[0].Says("edgeraft service add nginx --ip " + rivalIP + " " + *faultMode)
+	s.Machines[0].Says("edgeraft service add nginx --accept /var/www/html --ip " + rivalIP + " " + *faultMode)
 	s.On(s.Machines[1:], "edgeraft service add nginx")
 }
 

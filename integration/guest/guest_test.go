@@ -96,7 +96,7 @@ func (s *site) installAndJoin() {
 func (s *site) addBroker() {
 	// Before Linux 5.11 the BPF programs of other units count against this limit, and soon use it up.
 	s.guest.run(`mkdir /etc/systemd/system/edgeraft-service@.service.d && cd $_ && printf '[Service]\nLimitMEMLOCK=0\n' >limit.conf`)
-	s.guest.run("edgeraft service add mosquitto --freeze --data /var/lib/mosquitto --ip " + virtualIP + " --ttl " + brokerTTL)
+	s.guest.run("edgeraft service add mosquitto --data /var/lib/mosquitto --ip " + virtualIP + " --ttl " + brokerTTL)
 	lab.Eventually(s.t, "the broker takes a message", patience, func() error {
 		_, err := s.first.try("", "mosquitto_pub", "-h", virtualIP, "-t", "topic", "-m", "retained", "-r", "-q", "1")
 		return err

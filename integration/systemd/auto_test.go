@@ -39,6 +39,8 @@ const hubFolders = `set -e; useradd -r hub
 for dir in /var/lib/hub /etc/hub /var/log/hub /var/cache/hub; do install -d -o hub $dir; done
 echo a >/var/lib/hub/state; echo a >/etc/hub/hub.toml; systemctl daemon-reload`
 
+const addPostgres = "edgeraft service add postgresql --accept /var/lib/postgresql"
+
 // mountOnEach reboots each machine with a folder of the test at the same path.
 func (s *Site) mountOnEach(path string, folder func() string) {
 	var off sync.WaitGroup
@@ -74,13 +76,14 @@ func TestAutoData(t *testing.T) {
 		if strings.Count(out, "has chosen") != 2 {
 			t.Errorf("it chooses too much:\n%s", out)
 		}
-		first.Says("install -d -o hub /srv/late")
 		first.Says("mkdir -p /srv/deep/er && edgeraft service add hub --data /srv/deep/er")
+		first.Says("install -d -o hub /srv/late")
 		standby.refuses("edgeraft service add hub", "there is no folder /srv/deep,")
-		first.Says("edgeraft service add mariadb", "/var/lib/mysql stays behind")
+		first.refuses("edgeraft service add mariadb", "/var/lib/mysql stays behind")
+		first.Says("edgeraft service add mariadb --accept /var/lib/mysql")
 		first.Says("edgeraft service remove mariadb && systemctl stop mariadb")
 		first.refuses("rm /var/www/html/* && edgeraft service add nginx --data auto", "has found no file in /var/www/html")
-		first.Says("echo a >/var/www/html/a && edgeraft service add nginx --data auto", "nginx --data=/var/www/html\n")
+		first.Says("echo a >/var/www/html/a && edgeraft service add nginx --data auto", "nginx --data=/var/www/html --freeze\n")
 	})
 	s.step("a folder behind root's link", func() {
 		first.Says("mv /var/lib/mosquitto /opt/queue && ln -s /opt/queue /var/lib/mosquitto && echo kept >/opt/queue/note && systemctl start mosquitto")
@@ -93,7 +96,7 @@ func TestAutoData(t *testing.T) {
 		s.Holder("mosquitto", first, standby)
 		first.Says("edgeraft service move mosquitto " + standby.Name())
 		standby.Says("cat /var/lib/mosquitto/note", "kept")
-		standby.Says("edgeraft service add mosquitto --data /var/lib/mosquitto", "mosquitto --data=/opt/queue\n", "/var/lib/mosquitto is replicated")
+		standby.Says("edgeraft service add mosquitto --data /var/lib/mosquitto", "mosquitto --data=/opt/queue --freeze\n", "/var/lib/mosquitto is replicated")
 	})
 	s.step("a link that is made later", func() {
 		standby.Says("ln -s /opt/queue /var/lib/later && edgeraft service restart mosquitto")
@@ -105,14 +108,14 @@ func TestAutoData(t *testing.T) {
 		s.Holder("mosquitto", first, standby)
 	})
 	s.step("another folder does not overwrite the accepted one", func() {
-		standby.Says("mkdir /srv/other && head -c 50000 /dev/urandom >/srv/other/new && edgeraft service add mosquitto --data=")
+		standby.Says("mkdir /srv/other && head -c 50000 /dev/urandom >/srv/other/new && edgeraft service add mosquitto --data= --accept /opt/queue")
 		standby.Says("edgeraft service add mosquitto --data /srv/other")
 		first.Soon("edgeraft status --json; true", "other folders than this device has accepted")
 		first.Says("test ! -e /opt/queue/new && cat /opt/queue/note", "kept")
 	})
 	s.step("leaving with PostgreSQL", func() {
-		standby.Says("systemctl enable postgresql && edgeraft service add postgresql && edgeraft service remove postgresql", "sudo systemctl disable postgresql.service")
-		standby.Says("systemctl disable postgresql && edgeraft service add postgresql && edgeraft service remove postgresql --keep-running", "is enabled now")
+		standby.Says("systemctl enable postgresql && " + addPostgres + " && edgeraft service remove postgresql && systemctl is-enabled postgresql")
+		standby.Says("systemctl disable postgresql && "+addPostgres+" && edgeraft service remove postgresql --keep-running", "is enabled now")
 	})
 	s.step("mounts", func() {
 		first.Says("mkdir /mnt/nas/movies /srv/music && truncate -s 101M /srv/music/a.flac && cd /srv/media && docker compose up -d")
@@ -120,12 +123,13 @@ func TestAutoData(t *testing.T) {
 		first.refuses(add+"--data /var/lib/docker/volumes", "belongs to Docker")
 		first.refuses(add+"--data /var/log", "belongs to the system")
 		first.refuses("edgeraft lock --data /var/lib/edgeraft x -- true", "belongs to this device")
-		first.Says(add+"--data auto",
+		first.refuses(add+"--data auto", "/srv/music stays behind, because it is a media library")
+		first.Says(add+"--data auto --accept /srv/music",
 			" --data=/var/lib/docker/volumes/media_data/_data --data=/usr/local/shop ", "has chosen /srv/media/scans$,", "/srv/media/mail stays behind",
 			"/mnt/nas/movies stays behind, because other devices may share",
 			"/srv/music stays behind, because it is a media library",
 			"/var/lib/docker/volumes stays behind", "/var/log stays behind", "Docker's socket")
-		first.Says("echo yes | script --quiet --return --command '"+add+"--data auto' /dev/null", "Shall each standby keep a copy?", "has chosen /srv/music")
+		first.Says("echo yes | script --quiet --return --command '"+add+"--data auto --accept=' /dev/null", "Shall each standby keep a copy?", "has chosen /srv/music")
 		first.Says("touch /usr/local/shop/late")
 	})
 	s.step("a folder that both devices mount", func() {

@@ -106,7 +106,7 @@ func (s *Site) addWiki() {
 	one, two, three := s.Machines[0], s.Machines[1], s.Machines[2]
 	two.Says("systemctl start redis-server")
 	// The check passes only as the user of the unit, and in its folder.
-	one.Says("edgeraft service add wiki --unit redis-server --unit wiki --ip 10.77.0.70/24 --check 'test -O log && { cat /proc/$$/cmdline >check-args; } # "+checkSecret+"'", "wiki runs here")
+	one.Says("edgeraft service add wiki --unit redis-server --unit wiki --on-stop move --accept /var/lib/redis --accept /var/lib/wiki --ip 10.77.0.70/24 --check 'test -O log && { cat /proc/$$/cmdline >check-args; } # "+checkSecret+"'", "wiki runs here")
 	three.Soon("edgeraft why; true", "wiki on device-2: redis-server.service runs unprotected")
 	two.Says("edgeraft service add wiki", "--unit=redis-server.service --unit=wiki.service", "--ip=10.77.0.70/24", "ready standby")
 	three.Says("edgeraft service add --all --follow", "ready standby")

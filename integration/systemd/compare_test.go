@@ -24,13 +24,6 @@ secrets: {word: {environment: WORD}}
 
 const loneContainer = ": {image: lab/busybox, command: sleep 100000, stop_signal: SIGKILL, network_mode: none}\n"
 
-// diaryPackage installs a version of a program that refuses the data of a newer one.
-const diaryPackage = `set -e; cd "$(mktemp -d)"; chmod 755 .; mkdir -p DEBIAN usr/bin usr/lib/systemd/system
-printf 'Package: diary\nVersion: %s\nArchitecture: all\nMaintainer: edgeraft\nDescription: a test\n' $1 >DEBIAN/control
-printf '[Service]\nStateDirectory=diary\nExecStart=/usr/bin/diary\n' >usr/lib/systemd/system/diary.service
-printf '#!/bin/sh\ncd /var/lib/diary\n[ "$(cat format || echo 0)" -le %s ] || exit 1\necho %s >format\nexec sleep 100000\n' $1 $1 >usr/bin/diary
-chmod +x usr/bin/diary; dpkg-deb --build . /tmp/diary.deb; dpkg --install /tmp/diary.deb; systemctl daemon-reload`
-
 func TestProjectsAreAdopted(t *testing.T) {
 	t.Parallel()
 	s := NewSite(t, Newest)
@@ -155,7 +148,6 @@ func TestUnitsAreCompared(t *testing.T) {
 	s.step("other configuration", s.otherConfiguration)
 	s.step("units that depend on a service", s.unitsLeftBehind)
 	s.step("a renewed certificate", s.renewedCertificate)
-	s.step("an older program", s.olderProgram)
 }
 
 func (s *Site) escapes() {
@@ -214,7 +206,7 @@ func (s *Site) incompleteStandby() {
 func (s *Site) otherConfiguration() {
 	one, two, three := s.Machines[0], s.Machines[1], s.Machines[2]
 	const more = "echo 'listener 1885' >/etc/mosquitto/conf.d/more.conf"
-	one.Says("edgeraft service add mosquitto --prefer device-1")
+	one.Says("edgeraft service add mosquitto --prefer device-1 --accept /var/lib/mosquitto")
 	s.On(s.Machines[1:], "edgeraft service add mosquitto")
 	two.Soon("edgeraft status", "Everything is fine.")
 	// An upgrade of edgeraft renews the supervisor of a standby, and leaves that of the holder alone.
@@ -235,24 +227,4 @@ func (s *Site) otherConfiguration() {
 	one.Says("edgeraft service move mosquitto", "to device-3")
 	one.Says("edgeraft service stop mosquitto")
 	s.removeWholly("mosquitto", s.Machines)
-}
-
-func (s *Site) olderProgram() {
-	one, two, three := s.Machines[0], s.Machines[1], s.Machines[2]
-	for _, m := range s.Machines {
-		m.Write("/root/diary", diaryPackage)
-	}
-	s.OnAll("sh /root/diary 7")
-	one.Says("systemctl start diary && edgeraft service add diary --data /var/lib/diary --ttl 6s")
-	s.On(s.Machines[1:], "edgeraft service add diary")
-	one.Says("sh /root/diary 10 && systemctl restart diary")
-	for _, m := range s.Machines[1:] {
-		two.Soon("edgeraft service status diary | grep "+m.Name(), "it has an older diary (7) than device-1 (10)")
-	}
-	two.Soon("edgeraft why; true", "No standby would run diary as it runs now")
-	s.AwaitCopies("diary")
-	s.CutPower(one)
-	two.Soon("edgeraft service status diary | grep 'it failed here'", "it has an older diary (7) than device-1 (10)")
-	s.On([]*Machine{two, three}, "sh /root/diary 10")
-	s.Holder("diary", two, three)
 }

@@ -38,7 +38,7 @@ func TestAccessAfterFailover(t *testing.T) {
 	const rights = "cd /srv/share && getfacl tax office office/letter && stat -c '%a %U %G' tax office office/letter"
 
 	first.Says(shareScript)
-	first.Says("edgeraft service add smbd --ip 10.77.0.16 --data /srv/share", "runs here")
+	first.Says("edgeraft service add smbd --ip 10.77.0.16 --data /srv/share --accept /var/lib/samba", "runs here")
 	s.On(s.Machines[1:], "edgeraft service add smbd")
 	first.Soon(smb("pi", "put /etc/hostname office/letter"), "")
 	checkAccess(first)

@@ -68,7 +68,7 @@ func TestOwnerChangesData(t *testing.T) {
 		}
 		s.OnAll("mkdir /srv/card/notes /srv/card/album && systemctl daemon-reload")
 		one.Says("cd /srv/card; echo old >notes/config; echo 1 >notes/list; echo first >album/page; echo x >album/photo; mkdir /root/backup; echo backup >/root/backup/page")
-		one.Says("edgeraft service add notes --data /srv/card/notes --on-stop wait", "runs here")
+		one.Says("edgeraft service add notes --data /srv/card/notes", "runs here")
 		one.Says("edgeraft service add album --compose /srv/album/compose.yaml --data /srv/card/album", "runs here")
 		s.On(s.Machines[1:], "edgeraft service add --all")
 		s.Holder("notes", one, two, three)

@@ -116,7 +116,7 @@ func TestDataOfRealServices(t *testing.T) {
 		one.Says("edgeraft service add redis-server --data auto", "has chosen /var/lib/redis", "runs here")
 		one.Says("edgeraft service add postgresql --data /var/lib/postgresql", "runs here")
 		one.Says("edgeraft service add nodered --data /home/pi/.node-red", "runs here")
-		t.Log(one.Says("edgeraft service add ha --compose /srv/ha/compose.yaml --data auto", "--data="+recorderVolume+"\n", "runs here"))
+		t.Log(one.Says("edgeraft service add ha --compose /srv/ha/compose.yaml --data auto", "--data="+recorderVolume+" --freeze\n", "runs here"))
 		one.Says("systemd-run sh /root/beat")
 		two.Says("script --quiet --return --command 'edgeraft service add ha' /dev/null", "] first copy, ") // a terminal gets a progress bar
 		t.Log(two.Says("edgeraft service add --all"))
@@ -163,6 +163,6 @@ func TestDataOfRealServices(t *testing.T) {
 		one.Says("redis-cli set beat stopped && systemctl stop edgeraft-service@redis-server")
 		s.Holder("redis-server", two)
 		two.Soon("redis-cli get beat", "stopped")
-		two.Says("edgeraft service add redis-server --data=", "runs here")
+		two.Says("edgeraft service add redis-server --data= --accept /var/lib/redis", "runs here")
 	})
 }

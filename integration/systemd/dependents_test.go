@@ -41,12 +41,12 @@ func (s *Site) unitsLeftBehind() {
 		"asks@.service":    "[Service]\nType=oneshot\nExecCondition=/usr/bin/edgeraft service holds %i\n" + dumpCommand,
 	})
 	one.Says("systemctl enable --now postgresql app nightly.timer")
-	plan := one.Says("edgeraft service add postgresql --dry-run", "app.service depends on postgresql.service", "virtual IP", "--unit", "--prefer device-1",
+	plan := one.Says(addPostgres+" --dry-run", "app.service depends on postgresql.service", "virtual IP", "--unit", "--prefer device-1",
 		"--accept app.service", "nightly.service (started by nightly.timer)", "report.service depends on app.service", "each@.service", "cluster@"+cluster)
 	if strings.Count(plan, "depends on") != 5 {
 		s.T.Errorf("the plan should name no unit of Debian:\n%s", plan)
 	}
-	one.Says("edgeraft service add postgresql --on-stop wait && systemctl start nightly && " + dumpIsWhole)
+	one.Says(addPostgres + " && systemctl start nightly && " + dumpIsWhole)
 	two.Says("make-ssl-cert generate-default-snakeoil --force-overwrite && edgeraft service add postgresql")
 	one.Soon("edgeraft status", "Everything is fine.")
 	one.Says("systemctl stop postgresql")
@@ -75,7 +75,7 @@ func (s *Site) unitsLeftBehind() {
 	two.Says("systemctl start nightly && "+dumpIsWhole+" && edgeraft service add postgresql --accept app --accept nightly.timer", "For that, give --accept nightly.service")
 	one.Soon("edgeraft status", "Everything is fine.")
 	one.Says("systemctl disable --now postgresql app && edgeraft service stop postgresql")
-	one.Says("edgeraft service remove postgresql", "sudo systemctl disable --now nightly.timer")
+	one.Says("edgeraft service remove postgresql", "sudo systemctl enable nightly.timer")
 	s.removeWholly("postgresql", pair[1:])
 	s.On(pair, "! grep -r edgeraft-services/postgresql /etc/systemd/system")
 }
@@ -129,7 +129,7 @@ func (s *Site) renewedCertificate() {
 		m.Says("sh /root/renew 1 && hostname >/srv/visits")
 	}
 	two.Says("echo '" + one.Says("cat "+certificate) + "' >" + certificate)
-	one.Says("edgeraft service add site --unit redis-server --unit nginx --on-stop wait --accept /var/lib/redis")
+	one.Says("edgeraft service add site --unit redis-server --unit nginx --accept /var/lib/redis --accept /var/www/html --accept /srv/visits")
 	two.Says("edgeraft service add site")
 	s.Holder("site", pair...)
 	one.Says("! edgeraft service status site | grep -e 'goes last' -e 'depends on'")

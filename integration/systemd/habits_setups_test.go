@@ -43,9 +43,9 @@ func (s *Site) upgradeOfCompose() {
 func (s *Site) hookOutsideTheFence() {
 	one, two := s.Machines[0], s.Machines[1]
 	one.Write("/srv/hook/compose.yaml", hookProject+hookLine)
-	one.refuses(inHook+"docker compose down && edgeraft service add hook --compose .", acceptHook)
+	one.refuses(inHook+"docker compose down && edgeraft service add hook --compose . --accept /srv/hook/data", acceptHook)
 	one.Write("/srv/hook/compose.yaml", hookProject)
-	one.Says(inHook+"edgeraft service add hook --compose . && cat data/group", "edgeraft-hook.slice")
+	one.Says(inHook+"edgeraft service add hook --compose . --accept /srv/hook/data && cat data/group", "edgeraft-hook.slice")
 
 	one.Write("/srv/hook/compose.yaml", hookProject+hookLine)
 	one.Says(inHook + "docker compose up -d")
@@ -53,7 +53,7 @@ func (s *Site) hookOutsideTheFence() {
 	one.Says("! grep pre_start /etc/edgeraft/services/hook/compose.json && edgeraft service add hook " + acceptHook)
 
 	// Without the acceptance, it is as release 0.5 has left it.
-	one.Says("edgeraft service add hook --accept=", "runs here", acceptHook)
+	one.Says("edgeraft service add hook --accept= --accept /srv/hook/data", "runs here", acceptHook)
 	one.Soon("edgeraft status --json; true", "A part of hook may go on running")
 	two.Write("/srv/hook/compose.yaml", hookProject+hookLine)
 	two.refuses("edgeraft service add hook", "the image tool")

@@ -43,8 +43,7 @@ func TestHabitsOfTheOwner(t *testing.T) {
 	one := s.Machines[0]
 	s.OnAll(`mkdir -p /etc/docker && echo '{"insecure-registries": ["10.77.0.1:5000"]}' >/etc/docker/daemon.json && systemctl reload docker`)
 	s.addWikiProject()
-	one.Says("edgeraft service add redis-server --data /var/lib/redis --ip 10.77.0.61", "--on-stop wait")
-	one.Says("edgeraft service add redis-server --on-stop wait")
+	one.Says("edgeraft service add redis-server --data /var/lib/redis --ip 10.77.0.61 --freeze=false")
 	s.On(s.Machines[1:], "edgeraft service add --all --fetch")
 
 	s.step("stop, edit, start", s.stopEditStart)
@@ -80,7 +79,7 @@ func (s *Site) addWikiProject() {
 	one.Write("/srv/wiki/.env", "TAG=1\n")
 	one.Soon("systemctl start docker-registry && curl -fsS localhost:5000/v2/ && docker info", "10.77.0.1:5000")
 	one.Says(wikiImages)
-	one.Says("cd /srv/wiki && docker compose up -d && edgeraft service add wiki --compose . --data data --freeze")
+	one.Says("cd /srv/wiki && docker compose up -d && edgeraft service add wiki --compose . --data data")
 	s.Machines[1].refuses("edgeraft service add wiki --fetch", "--allow-fetch")
 	one.Says("edgeraft service add wiki --allow-fetch")
 }

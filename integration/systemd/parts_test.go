@@ -158,7 +158,7 @@ func (s *Site) enduredLoop() {
 func (s *Site) containersAlone() {
 	m := s.Machines[0]
 	const db = "docker inspect -f '{{.State.Status}} {{.State.StartedAt}}' parts-db-1"
-	m.addMeanwhile("parts --compose /srv/parts", func() {
+	m.addMeanwhile("parts --compose /srv/parts --accept /srv/parts", func() {
 		m.Soon("docker inspect -f '{{.State.Health.Status}}' parts-db-1", "unhealthy")
 		m.keeps(db, func() {
 			m.Soon("test $(wc -l </srv/parts/tries) -gt 2", "")
@@ -188,7 +188,7 @@ func (s *Site) enduredStart() {
 	m.Write("/srv/kiosk/compose.yaml", "services:\n  web"+loneContainer+
 		"  side: {image: lab/busybox, command: /side/run, depends_on: [web], volumes: [./side:/side], stop_signal: SIGKILL, network_mode: none}\n")
 	m.Write("/srv/kiosk/side/run", "#!/bin/sh\nexec sleep 100014\n")
-	m.Says("chmod +x /srv/kiosk/side/run && edgeraft service add kiosk --compose /srv/kiosk")
+	m.Says("chmod +x /srv/kiosk/side/run && edgeraft service add kiosk --compose /srv/kiosk --accept /srv/kiosk/side")
 	m.Says("chmod -x /srv/kiosk/side/run && systemctl restart edgeraft-service@kiosk")
 	const tries = "journalctl --unit edgeraft-service@kiosk | grep 'the other parts keep running'"
 	m.Soon(tries, "in 1s")
@@ -212,7 +212,7 @@ func (s *Site) dependentUnits() {
 		s.Holder("bridge", m)
 		s.Holder("bound", m)
 	}
-	m.Says("for name in broker bridge bound; do edgeraft service add $name || exit; done")
+	m.Says("for name in broker bridge bound; do edgeraft service add $name --on-stop move || exit; done")
 	back("systemctl kill --signal=KILL broker")
 	back("edgeraft service restart broker")
 	m.Says("systemctl stop bridge")

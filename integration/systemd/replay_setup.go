@@ -102,11 +102,11 @@ func (p *player) install() error {
 		options += " --compose ."
 		add += " --allow-fetch"
 	}
-	if p.Waits {
-		options += " --on-stop wait"
+	if !p.Waits {
+		options += " --on-stop move"
 	}
-	if p.Freeze {
-		options += " --freeze"
+	if !p.Freeze {
+		options += " --freeze=false"
 	}
 	if err := p.shell(script+"echo first >data/file; "+add+options, p.home); err != nil {
 		return err

@@ -27,7 +27,7 @@ func newDiarySite(t *testing.T) *Site {
 		m.Write("/etc/systemd/system/diary.service", "[Service]\nKillMode=mixed\nExecStart=/bin/bash /usr/local/bin/diary\n")
 	}
 	s.OnAll("mkdir /var/lib/diary && echo 0 >/var/lib/diary/count && systemctl disable docker.service docker.socket containerd")
-	s.Machines[0].Says("edgeraft service add diary --data /var/lib/diary --freeze", "runs here")
+	s.Machines[0].Says("edgeraft service add diary --data /var/lib/diary", "runs here")
 	s.Machines[1].Says("edgeraft service add diary")
 	s.Holder("diary", s.Machines[:2]...)
 	return s

@@ -12,6 +12,7 @@ type Stock struct {
 	Name    string
 	Start   string // before edgeraft
 	Options string
+	Left    string // the folder whose data stays behind, unless Options copies it
 	Note    string // that service add has for it
 	Process string
 	Client  string
@@ -23,6 +24,7 @@ var StockUnits = []Stock{
 		Start:   "systemctl enable --now mosquitto",
 		Options: "--ip 10.77.0.71/24 --check tcp://localhost:1883",
 		Note:    "/var/lib/mosquitto stays behind",
+		Left:    "/var/lib/mosquitto",
 		Process: "mosquitto",
 		Client:  "mosquitto_pub -h 10.77.0.71 -q 1 -t door -m open",
 	},
@@ -31,6 +33,7 @@ var StockUnits = []Stock{
 		Start:   "systemctl enable --now redis-server",
 		Options: "--ip 10.77.0.72/24",
 		Note:    "/var/lib/redis stays behind",
+		Left:    "/var/lib/redis",
 		Process: "redis-server",
 		Client:  "redis-cli -h 10.77.0.72 ping | grep PONG",
 	},
@@ -39,6 +42,7 @@ var StockUnits = []Stock{
 		Start:   "systemctl enable --now nginx",
 		Options: "--ip 10.77.0.73/24 --check http://localhost/",
 		Note:    "runs here",
+		Left:    "/var/www/html",
 		Process: "nginx",
 		Client:  "curl -fsS http://10.77.0.73/",
 	},
@@ -47,6 +51,7 @@ var StockUnits = []Stock{
 		Start:   "systemctl enable --now postgresql",
 		Options: "--ip 10.77.0.74/24",
 		Note:    "/var/lib/postgresql stays behind",
+		Left:    "/var/lib/postgresql",
 		Process: "postgres",
 		Client:  "/usr/lib/postgresql/*/bin/psql -h 10.77.0.74 -U postgres -c 'select 1'",
 	},
@@ -57,6 +62,7 @@ var StockProject = Stock{
 	Start:   "cd /srv/shop && docker compose up -d",
 	Options: "--compose /srv/shop/compose.yaml --ip 10.77.0.75/24",
 	Note:    "shop_orders/_data stays behind",
+	Left:    "/var/lib/docker/volumes/shop_orders",
 	Process: "httpd",
 	Client:  "curl -fsS http://10.77.0.75:8080/ | grep hello",
 }
@@ -95,6 +101,9 @@ func (s *Site) AddStock(all []Stock, options string) {
 	}
 	for _, p := range all {
 		s.Machines[0].Says(p.Start)
+		if p.Left != "" {
+			p.Options += " --accept " + p.Left
+		}
 		s.T.Log(s.Machines[0].Says(fmt.Sprintf("edgeraft service add %s %s %s", p.Name, p.Options, options), p.Note, "runs here"))
 	}
 	s.On(s.Machines[1:], "edgeraft service add --all")

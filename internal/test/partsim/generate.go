@@ -74,7 +74,7 @@ func generate(random *rand.Rand, calm bool, steps int) History {
 	if !calm {
 		g.haste = pick(g, []int{2, 5, 9})
 	}
-	g.History = History{Setup: pick(g, Setups), Waits: g.IntN(3) > 0, Freeze: g.IntN(3) == 0}
+	g.History = History{Setup: pick(g, Setups), Waits: g.IntN(3) > 0, Freeze: g.IntN(3) > 0} // mostly the defaults
 	if !calm {
 		g.Setup = pick(g, allSetups)
 		g.Check = g.IntN(3) == 0 && slices.Contains(g.Setup.names(), "app")
