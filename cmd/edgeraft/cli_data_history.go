@@ -237,11 +237,12 @@ func (inv *invocation) restoreSaved(ctx context.Context, agent *client.Client, s
 var dataDropCommand = command{
 	name: "data drop", args: "SERVICE", min: 1, max: 1, scope: scopeAgent, timeout: serviceTimeout,
 	summary: "remove a saved state",
-	details: "It does not ask: look first with `data export`. The space that no other state shares returns within a minute.",
+	details: "It asks first if only this state may have its data; look at that with `data export`. The space that no other state\n" +
+		"shares returns within a minute.",
 	example: "sudo edgeraft data drop ha --id 742",
 	define: func(fs *flag.FlagSet) action {
 		id := fs.Uint64("id", 0, "the `ID` of a saved state, as data list shows it")
-		fs.Bool("yes", false, "has no effect; it is accepted as by the other data commands")
+		yes := fs.Bool("yes", false, "do not ask")
 		return func(ctx context.Context, inv *invocation) error {
 			if *id == 0 {
 				return usageError{"name the state with --id; see: edgeraft data list " + inv.args[0]}
@@ -250,6 +251,12 @@ var dataDropCommand = command{
 				s, err := findSaved(inv.args[0], copies, *id)
 				if err != nil {
 					return err
+				}
+				if s.OnlyCopy() {
+					inv.say("State %d of %s on %s may be the only copy of its data (%s).", s.ID, dateTime(s.Time), format.Printable(s.DeviceName), describeReason(s))
+					if err := inv.confirmData(ctx, *yes); err != nil {
+						return err
+					}
 				}
 				if err := replica.Drop(ctx, agent, inv.args[0], s); err != nil {
 					return err

@@ -65,7 +65,7 @@ func (c *busyDatabase) restore(s replica.Saved) {
 	// Each restore may keep the data that it replaces, and a device has a limit of such states.
 	for _, added := range savedStates(c.voter, "busy") {
 		if _, old := c.listed[added.ID]; added.Kept && !old {
-			c.voter.Must("data", "drop", "busy", "--id", fmt.Sprint(added.ID))
+			c.voter.Must("data", "drop", "busy", "--yes", "--id", fmt.Sprint(added.ID))
 		}
 	}
 }

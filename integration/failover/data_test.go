@@ -268,7 +268,8 @@ func TestDataHistory(t *testing.T) {
 
 	for _, s := range savedStates(voter, "flows") {
 		if s.Kept {
-			prints(voter, "KEPT: before `data use`", "data", "drop", "flows", "--id", fmt.Sprint(s.ID))
+			prints(voter, "nothing was changed", "data", "drop", "flows", "--id", fmt.Sprint(s.ID))
+			prints(voter, "is dropped (KEPT: before `data use`", "data", "drop", "flows", "--yes", "--id", fmt.Sprint(s.ID))
 		}
 	}
 	if slices.ContainsFunc(savedStates(voter, "flows"), func(s replica.Saved) bool { return s.Kept }) {

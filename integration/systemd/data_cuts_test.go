@@ -76,7 +76,7 @@ func TestDatabaseThroughPowerCuts(t *testing.T) {
 	s.Holder(name)
 	for _, saved := range first.states(name) {
 		if saved.Reason == packstore.Initial { // the standbys' files from apt
-			first.Says(fmt.Sprint("edgeraft data drop mariadb --id ", saved.ID))
+			first.Says(fmt.Sprint("edgeraft data drop mariadb --yes --id ", saved.ID))
 		}
 	}
 

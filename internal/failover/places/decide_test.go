@@ -1,7 +1,6 @@
 package places
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"

@@ -105,7 +105,7 @@ func (v view) losses(name string, supervised bool) (all []api.ServiceWarning) {
 			Code:  api.WarningDataEdited,
 			Cause: api.WarningDataEdited, Subject: p.Edit,
 			Text: fmt.Sprintf("a change on this device was replaced by the data of the holder. %s. Affected: %s", restoreOffer(name, id), format.Printable(p.Edit)),
-			Next: dropAdvice(name, id),
+			Next: exportAdvice(name, id),
 		})
 	}
 	if number := v.swappedState(); number != 0 {
@@ -114,7 +114,7 @@ func (v view) losses(name string, supervised bool) (all []api.ServiceWarning) {
 			Code:  api.WarningDataLost,
 			Cause: api.CauseFolderReplaced,
 			Text:  fmt.Sprintf("a folder was replaced, and edgeraft has undone that. %s. %s", restoreOffer(name, id), affected),
-			Next:  dropAdvice(name, id),
+			Next:  exportAdvice(name, id),
 		})
 	}
 	if number := v.missedState(); number != 0 {
@@ -130,16 +130,17 @@ func (v view) losses(name string, supervised bool) (all []api.ServiceWarning) {
 	return all
 }
 
-// dropAdvice is the next step for files that have changed outside of the service. The files do not tell a person's edit from
+// exportAdvice is the next step for files that have changed outside of the service. The files do not tell a person's edit from
 // a viewer's checkpoint or the writes of a stray container, and a restore of those would give up newer data for nothing.
-func dropAdvice(name string, id uint64) string {
-	return format.Command("sudo edgeraft data drop %s --id %d   unless you need that change", name, id)
+// A drop would destroy the only copy of an edit, so the person looks first.
+func exportAdvice(name string, id uint64) string {
+	return format.Command("sudo edgeraft data export %s --id %d change.tar   to look at it", name, id)
 }
 
-// restoreOffer names the other way, with its cost.
+// restoreOffer names both ways to end the warning, and the cost of the restore.
 func restoreOffer(name string, id uint64) string {
 	restore := format.Command("sudo edgeraft data restore %s --id %d", name, id)
-	return "If you have made that change, `" + restore + "` brings it back in place of newer data"
+	return "If you have made that change, `" + restore + "` brings it back in place of newer data. If not, `data drop` ends this warning"
 }
 
 func period(from, to time.Time) string {

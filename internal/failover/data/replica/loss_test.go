@@ -23,7 +23,7 @@ func TestChangeByAnUnknownWriterIsNotAdvisedForARestore(t *testing.T) {
 			points: []store.Point{{Summary: packstore.Summary{Number: 7, Kept: true, Reason: packstore.Edited, Edit: c.edit}}},
 		}
 		got := v.losses("ha", true)
-		if len(got) != 1 || !strings.HasPrefix(got[0].Next, "sudo edgeraft data drop ha --id ") || !strings.Contains(got[0].Text, "data restore ha --id ") {
+		if len(got) != 1 || !strings.HasPrefix(got[0].Next, "sudo edgeraft data export ha --id ") || !strings.Contains(got[0].Text, "data restore ha --id ") {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

@@ -106,6 +106,11 @@ func (s Saved) OfService() bool {
 	return !s.Partial && s.Lacks == "" && !slices.Contains(foreign, s.Reason)
 }
 
+// OnlyCopy reports whether a state has data that no other device has had.
+func (s Saved) OnlyCopy() bool {
+	return s.Reason != packstore.Unreadable && (s.Kept || s.Reason == packstore.Failover)
+}
+
 // SavedAt returns the newest whole state of the service that is not after a time, to the second.
 func SavedAt(all []Saved, at time.Time) (Saved, bool) {
 	for _, s := range slices.Backward(all) {
