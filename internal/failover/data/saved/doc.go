@@ -20,8 +20,8 @@
 //
 // # Rules
 //
-//  1. A kept state is saved without borrowing, and never ends by itself. If it finds no room, or 200 exist, saving it
-//     fails, and the Host must not overwrite the data.
+//  1. A kept state is saved without borrowing, and ends by itself only as one of too many edits (edits.go). If it
+//     finds no room, or 200 exist, saving it fails, and the Host must not overwrite the data.
 //  2. A state is not saved again if the newest state of its kind has the same files, and lacks none. A point stands in
 //     like that for an hour. A state with a special reason also needs the same reason and time.
 //  3. States age by the time for which this device has had them open, so a wrong clock expires nothing.

@@ -32,6 +32,11 @@ func (st *States) SavePoint(ctx context.Context, state packstore.State, limit Ef
 // SaveKept saves some or all files of the folders as a kept state, which borrows nothing.
 func (st *States) SaveKept(ctx context.Context, state packstore.State, index *tree.Index, room int64) (number uint64, err error) {
 	state.Kept = true
+	if state.Edit != "" {
+		if err := st.makeRoomForEdit(ctx); err != nil {
+			return 0, err
+		}
+	}
 	if state.Partial {
 		st.addMissingDirs(index)
 	}

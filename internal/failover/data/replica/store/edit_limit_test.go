@@ -1,0 +1,30 @@
+package store
+
+import (
+	"bytes"
+	"os"
+	"testing"
+)
+
+func TestDailyEditsDoNotPileUp(t *testing.T) {
+	a := newAuthor(t, "settings", "versions")
+	a.handOver()
+	a.edit("settings")
+	a.repair("settings")
+	for day := range 40 {
+		check(t, os.WriteFile(a.folders.Abs("0/versions"), bytes.Repeat([]byte{'v'}, day+1), 0o644))
+		a.repair("versions")
+	}
+	kept := 0
+	for _, p := range a.states.List() {
+		if p.Kept {
+			kept++
+		}
+	}
+	if kept != 16 {
+		t.Errorf("%d states are kept: %+v", kept, a.states.List())
+	}
+	if !bytes.Equal(a.kept("settings"), blockOf('e')) {
+		t.Error("the edits of a job have pushed out that of a person")
+	}
+}
