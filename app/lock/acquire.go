@@ -134,10 +134,13 @@ func (a *Agent) CheckTTL(ttl raft.Time) error {
 	case ttl < a.minTTL:
 		return fmt.Errorf("%w: the TTL is %d ms; give at least %d ms, %d election timeouts", ErrBadCommand, ttl, a.minTTL, minElections)
 	case ttl > MaxTTL:
-		return fmt.Errorf("%w: a TTL must be 1 s to 15 min, not %d ms", ErrBadCommand, ttl)
+		return fmt.Errorf("%w: the TTL is %d ms; give at most 15 min", ErrBadCommand, ttl)
 	}
 	return nil
 }
+
+// ShortestTTL returns the shortest TTL that suits this cluster.
+func (a *Agent) ShortestTTL() raft.Time { return a.minTTL }
 
 // take proposes to take a lock. The end of ctx does not end the proposal, because the command could
 // still take effect. No program would run under the lock until the next call. It does end it if there is no leader
