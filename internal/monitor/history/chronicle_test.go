@@ -180,6 +180,19 @@ func TestAdopt(t *testing.T) {
 	}
 }
 
+// A holder that was renamed restarts, and copies a history that has its old name.
+func TestRenameIsNoMove(t *testing.T) {
+	var other, renamed Chronicle
+	observe(&other, 60, 100)
+	s := status("attic", 50*second, 0)
+	s.Locks[0].OwnerName = "loft"
+	renamed.See(s, 100*second)
+	renamed.Adopt(other.Past(100*second), 100*second)
+	if moves := renamed.See(s, 101*second); len(moves) > 0 {
+		t.Errorf("%+v", moves)
+	}
+}
+
 func TestMeasure(t *testing.T) {
 	var c Chronicle
 	start := time.Now()
