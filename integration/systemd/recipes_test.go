@@ -35,7 +35,8 @@ func TestRecipes(t *testing.T) {
 		m.Write("/srv/shop/.env", "PORT=8080\n")
 		m.Write("/srv/shop/compose.override.yaml", "services:\n  worker:\n    volumes: [./uploads:/uploads]\n")
 	}
-	first.Write("/home/pi/.node-red/flows.json", diceFlow)
+	first.Write("/home/pi/.node-red/settings.js", "module.exports = {\n}\n") // without flowFile, as before Node-RED 2
+	first.Write("/home/pi/.node-red/flows_"+first.Name()+".json", diceFlow)
 	first.Says("chown -R pi:pi /home/pi && cd /srv/shop && docker compose up -d")
 	s.OnAll("systemctl enable --now mosquitto redis-server postgresql mariadb nginx smbd") // as apt leaves them
 	first.Soon("redis-cli set before kept", "OK")
