@@ -3,7 +3,7 @@
 # without a route out. Needs root, micromamba, g++ and 10 GB.
 #
 #   bench/programs.sh                 all of these
-#   bench/programs.sh unit [N]        Home Assistant as a unit: N times (3) a power cut, a move and back
+#   bench/programs.sh unit [N]        Home Assistant as a unit: N times (3) a power cut, a move and back; then a shutdown
 #   bench/programs.sh compose [N]     the same as a Compose project
 #   bench/programs.sh mqtt            its MQTT integration: devices, services, no quorum, a switch
 #   bench/programs.sh zigbee [N]      Zigbee2MQTT on a mock coordinator

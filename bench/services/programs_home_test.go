@@ -151,7 +151,7 @@ func (c *homeClient) awaitTick(from int64) (tick int64) {
 	return tick
 }
 
-// BenchmarkHomeAssistant takes a Home Assistant with a busy recorder through power cuts and moves.
+// BenchmarkHomeAssistant takes a Home Assistant with a busy recorder through power cuts, moves and a shutdown.
 func BenchmarkHomeAssistant(b *testing.B) {
 	b.Run("unit", func(b *testing.B) { benchmarkHome(b, homeAsUnit) })
 	b.Run("compose", func(b *testing.B) { benchmarkHome(b, homeAsProject) })
@@ -169,11 +169,17 @@ func benchmarkHome(b *testing.B, setup homeSetup) {
 		home.awaitPage()
 	})
 	home.awaitStates(map[string]string{clockSensor: "unknown"})
+	home.call("/api/config/automation/config/tick", tickAutomation, nil)
+	plainReboot := func() {
+		s.ShutDown(first)
+		s.PowerOn(first)
+	}
+	home.logIn()
+	home.survive(mishap{name: "reboot without edgeraft", planned: true, strike: plainReboot}, home.awaitTick(time.Now().Unix()+10), &watch)
 
 	s.TypeRecipe(setup.recipe)
 	defer s.ForbidOverlaps("hass")()
 	home.host = homeAddress
-	home.call("/api/config/automation/config/tick", tickAutomation, nil)
 	for round := range *faultCount {
 		for _, m := range s.tour(setup.service) {
 			s.Holder(setup.service)
@@ -190,6 +196,10 @@ func benchmarkHome(b *testing.B, setup homeSetup) {
 	s.Holder(setup.service).Says("cd " + setup.folder + ` && ! find . | grep corrupt && test "$(sqlite3 -readonly home-assistant_v2.db 'pragma integrity_check')" = ok`)
 	s.awaitFine()
 	b.Log(first.Says("edgeraft status && edgeraft data list " + setup.service))
+
+	holder := s.Holder(setup.service)
+	home.logIn()
+	home.survive(mishap{name: "shutdown", planned: true, strike: func() { s.ShutDown(holder) }}, home.awaitTick(time.Now().Unix()+10), &watch)
 }
 
 // survive checks that the session, the automation and the history outlast a mishap right after a tick.

@@ -139,6 +139,12 @@ func (s *Site) PowerOn(machines ...*Machine) {
 	}
 }
 
+// ShutDown is the orderly counterpart of CutPower.
+func (s *Site) ShutDown(m *Machine) {
+	s.T.Helper()
+	m.powerOff()
+}
+
 // CutPower keeps the page cache, so unflushed data survives.
 func (s *Site) CutPower(m *Machine) {
 	s.Net.Unplug(m.Number, true)
