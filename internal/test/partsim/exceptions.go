@@ -14,7 +14,7 @@ var (
 		"After a failover or a move, all units and containers start, with the files and images of the new holder. " +
 			"Those that you had stopped are stopped again if the service returns after a reboot."}
 	handedOver = Exception{"A stopped unit",
-		"Without `--on-stop wait`, `systemctl stop` moves the service to a standby, where all its units start."}
+		"With `--on-stop move`, `systemctl stop` moves the service to a standby, where all its units start."}
 	heldBack = Exception{"Dependents",
 		"A unit or container that has exited is not restarted while you keep one of its dependencies stopped."}
 	outdated = Exception{"Older images",
