@@ -12,10 +12,10 @@ const searchLimit = 3000
 
 // luckySeeds only saves time: the search for a fact that few histories need begins there.
 var luckySeeds = map[string]uint64{
-	"Cluster.Returns": 119, "Facts.AddRequest": 118, "Facts.Barred": 250, "Facts.Commands": 25, "Facts.DataEdited": 24, "Facts.HasCheck": 127,
-	"Facts.HasProcess": 59, "Facts.ServiceHealthy": 793, "Facts.AcceptNames": 452, "Facts.PartlyApplied": 318, "Facts.ComposeRuns": 308, "Facts.PackagesChanging": 58,
-	"Facts.RollbackReplicated": 81, "Facts.Successor": 32, "Part.Container": 25, "Part.Hooked": 75, "Part.Policy": 105, "Part.PullsIn": 155,
-	"Part.Signalled": 264, "Part.RestartsAlong": 22,
+	"Cluster.Returns": 119, "Facts.AddRequest": 118, "Facts.Barred": 313, "Facts.Commands": 49, "Facts.DataEdited": 24, "Facts.HasCheck": 127,
+	"Facts.HasProcess": 59, "Facts.ServiceHealthy": 793, "Facts.AcceptNames": 452, "Facts.PartlyApplied": 3618, "Facts.ComposeRuns": 308, "Facts.PackagesChanging": 58,
+	"Facts.RollbackReplicated": 81, "Facts.Successor": 32, "Part.Container": 25, "Part.Hooked": 75, "Part.Policy": 105, "Part.PullsIn": 314,
+	"Part.Signalled": 264, "Part.RestartsAlong": 77,
 }
 
 func hiders() map[string]func(*reconcile.Facts) {

@@ -7,13 +7,13 @@ import (
 )
 
 func TestDailyEditsDoNotPileUp(t *testing.T) {
-	a := newAuthor(t, "settings", "versions")
+	a := newAuthor(t, "settings", "updated")
 	a.handOver()
 	a.edit("settings")
 	a.repair("settings")
 	for day := range 40 {
-		check(t, os.WriteFile(a.folders.Abs("0/versions"), bytes.Repeat([]byte{'v'}, day+1), 0o644))
-		a.repair("versions")
+		check(t, os.WriteFile(a.folders.Abs("0/updated/file"), blockOf(byte(day + 1)), 0o644))
+		a.repair("updated")
 	}
 	kept := 0
 	for _, p := range a.states.List() {
