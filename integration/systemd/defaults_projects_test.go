@@ -79,7 +79,9 @@ func TestDefaultsOfProjects(t *testing.T) {
 		s.Holder("saver").Says("edgeraft service pin saver && edgeraft service unpin saver") // It does not return during this step.
 		holder := s.Holder("saver")
 		stopped := []*Machine{holder, Without(s.Machines, holder)[0]}
+		holder.Says("rm -f /var/log/*saver/*")
 		s.On(stopped, "systemctl stop docker")
+		holder.Says("cat /var/log/saver/app /var/log/saver/db | xargs", "saved USR1")
 		s.Holder("saver", Without(s.Machines, holder)[1])
 		for _, m := range stopped {
 			m.Soon("edgeraft service status saver | grep "+m.Name(), "docker.service is stopped")

@@ -31,7 +31,7 @@ func (m *Machine) besidePlain(name, line, want string) {
 	}
 }
 
-var offeredCommand = regexp.MustCompile(`(?m)^  sudo (edgeraft service add .*)$`)
+var offeredCommand = regexp.MustCompile(`(?m): sudo (edgeraft service add .*)$`)
 
 // offerAfter returns the first command that the refusal of a command line offers.
 func (m *Machine) offerAfter(line string) string {

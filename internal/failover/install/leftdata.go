@@ -25,7 +25,7 @@ func (d *draft) refuseLeftData(typed []string) error {
 	var text strings.Builder
 	var copying, leaving []string
 	for _, c := range left {
-		fmt.Fprintf(&text, "\n  %s", c.Text(false))
+		fmt.Fprintf(&text, "\n%s", c.LossText())
 		leaving = appendOption(leaving, "--accept", c.Label())
 		switch {
 		case c.Verdict == places.Strands:
@@ -37,17 +37,17 @@ func (d *draft) refuseLeftData(typed []string) error {
 		}
 	}
 	offer := func(purpose string, options []string) {
-		fmt.Fprintf(&text, "\n%s, type:\n  sudo edgeraft %s %s", purpose, format.Words(typed), strings.Join(options, " "))
+		fmt.Fprintf(&text, "\n%s: sudo edgeraft %s %s", purpose, format.Words(typed), strings.Join(options, " "))
 	}
 	switch {
 	case slices.Equal(copying, leaving):
 	case slices.ContainsFunc(left, func(c places.Decision) bool { return c.Verdict == places.Strands }):
-		offer("To copy the folders, and do without the rest after a failover", copying)
+		offer("To copy the folders, and do without the rest", copying)
 	default:
 		offer("To copy it", copying)
 	}
-	offer("If the program can do without all of it after a failover", leaving)
-	return fmt.Errorf("%s would fail over without data:%s\nType that on the device that has the data", d.Spec.Name, &text)
+	offer("If the program can do without all of it", leaving)
+	return fmt.Errorf("%s would fail over without data.%s\nIf another device has the data, begin there", d.Spec.Name, &text)
 }
 
 func appendOption(options []string, name, value string) []string {

@@ -16,7 +16,7 @@ func TestDataThatStaysBehindIsRefused(t *testing.T) {
 	settings := places.Place{Path: "/none/app.conf", Target: "/app.conf", Kind: places.File, Clues: places.Mounted, Content: filled}
 	anonymous := places.Place{Target: "/data", Clues: places.Mounted, Anonymous: true}
 	empty := places.Place{Path: "/none/empty", Kind: places.Folder, Clues: places.Named}
-	const command = "  sudo edgeraft service add app "
+	const command = ": sudo edgeraft service add app "
 	for name, c := range map[string]struct {
 		found  []places.Place
 		change func(*draft)

@@ -53,10 +53,16 @@ func (d Decision) Text(chosen bool) string {
 		return fmt.Sprintf("%s: %s stays behind at a failover, and has no file yet. If it gets data, add: %s", d.Part, d.Label(), dataFlag(d.Place))
 	case d.Verdict == Unknown:
 		return fmt.Sprintf("%s: edgeraft cannot tell where it keeps data, because %s.", d.Part, d.Why)
-	case d.Verdict == Take:
-		return fmt.Sprintf("%s: the data in %s stays behind at a failover. To copy it, add: %s", d.Part, d.Label(), dataFlag(d.Place))
-	case d.Verdict == Ask:
-		return fmt.Sprintf("%s: %s stays behind, because %s. To copy it, add: %s", d.Part, d.Label(), d.Why, dataFlag(d.Place))
+	case d.Verdict == Take, d.Verdict == Ask:
+		return d.LossText() + " To copy it, add: " + dataFlag(d.Place)
+	}
+	return d.LossText()
+}
+
+// LossText says that the place stays behind, without the option that copies it.
+func (d Decision) LossText() string {
+	if d.Verdict == Take {
+		return fmt.Sprintf("%s: the data in %s stays behind at a failover.", d.Part, d.Label())
 	}
 	return fmt.Sprintf("%s: %s stays behind, because %s", d.Part, d.Label(), sentence(d.Why))
 }

@@ -170,6 +170,7 @@ func (i *inspector) publish(ctx context.Context, o observation) readiness {
 		}
 		if !o.whole {
 			v.unfreezable = cmp.Or(v.unfreezable, last.unfreezable)
+			v.packages, _ = failover.WithImages(last.packages, v.packages, i.accepted.Spec.Units)
 		}
 	}
 	v.revision = fmt.Sprint(i.repairs, o.profile.Revision())

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/dpkg"
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -37,7 +38,11 @@ func (s *supervisor) recordPackages(ctx context.Context) {
 	if !record(new(*order.Spec)) {
 		return
 	}
-	if err := redefine(ctx, s.agent, s.name, record); err != nil && ctx.Err() == nil {
+	err := redefine(ctx, s.agent, s.name, record)
+	for client.Code(err) == api.CodeCompareFailed { // the end of a run has no next look
+		err = redefine(ctx, s.agent, s.name, record)
+	}
+	if err != nil && ctx.Err() == nil {
 		logf("the cluster does not know yet which packages use the data: %v", err)
 	}
 }

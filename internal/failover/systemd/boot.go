@@ -14,10 +14,11 @@ func leaders(p *properties) []string {
 	})
 }
 
-// Stopped reports whether a unit exists, and is down or on its way there. It is false if systemd does not answer.
+// Stopped reports whether a unit exists, and is down or on its way there. It is false if systemd does not answer, and for a
+// unit whose stop only waits for its turn in a shutdown.
 func (m *Manager) Stopped(ctx context.Context, unit string) bool {
 	s, err := m.state(ctx, unit)
-	goesDown := s.down() || s.Active == "deactivating" || s.JobType == "stop"
+	goesDown := s.down() || s.Active == "deactivating"
 	return err == nil && s.Load != "not-found" && goesDown && s.JobType != "start"
 }
 

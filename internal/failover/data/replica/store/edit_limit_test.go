@@ -1,7 +1,6 @@
 package store
 
 import (
-	"bytes"
 	"os"
 	"testing"
 )
@@ -24,7 +23,7 @@ func TestDailyEditsDoNotPileUp(t *testing.T) {
 	if kept != 16 {
 		t.Errorf("%d states are kept: %+v", kept, a.states.List())
 	}
-	if !bytes.Equal(a.kept("settings"), blockOf('e')) {
+	if len(a.reasonsOf("settings", 'e')) == 0 {
 		t.Error("the edits of a job have pushed out that of a person")
 	}
 }
