@@ -90,14 +90,19 @@ func TestDefaultsOfProjects(t *testing.T) {
 		s.On(stopped, "systemctl start docker")
 		s.Holder("saver")
 	})
-	s.step("up -d on a standby, a removal and a boot", func() {
+	const runsNothing = "docker info >/dev/null && ! docker ps --format '{{.Names}}' | grep ^saver-"
+	s.step("up -d on a standby", func() {
 		standby := Without(s.Machines, s.Holder("saver"))[1]
-		const running = "! docker ps --format '{{.Names}}' | grep ^saver-"
 		_, _ = standby.Shell("cd /srv/saver && docker compose up -d") // fails if the supervisor is faster
-		standby.Soon(running, "")
-		standby.Says("dpkg --remove edgeraft")
-		standby.powerOff()
-		s.PowerOn(standby)
-		standby.Says("docker info && " + running)
+		standby.Soon(runsNothing, "")
+	})
+	s.step("up -d on the holder, a removal and a boot", func() {
+		holder := s.Holder("saver")
+		holder.Says("cd /srv/saver && docker compose up -d")
+		s.Holder("saver")
+		holder.Says("dpkg --remove edgeraft")
+		holder.powerOff()
+		s.PowerOn(holder)
+		holder.Says(runsNothing)
 	})
 }

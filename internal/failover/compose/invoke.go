@@ -61,8 +61,23 @@ func Release(ctx context.Context, spec service.Spec) error {
 			return err
 		}
 	}
+	return createOriginals(ctx, spec)
+}
+
+// Retire is Release for a device that must not start the project by itself. It replaces a person's containers too, because
+// at a boot Docker starts each container with `restart: always` that has ever run.
+func Retire(ctx context.Context, spec service.Spec) error {
+	if accepted, err := Load(spec); err == nil {
+		if err := accepted.restoreNames(ctx); err != nil {
+			return err
+		}
+	}
+	return createOriginals(ctx, spec, "--force-recreate")
+}
+
+func createOriginals(ctx context.Context, spec service.Spec, flags ...string) error {
 	_, err := whileAnswered(ctx, startTimeout, func(ctx context.Context) ([]byte, error) {
-		with, args := original(spec, nil, "up", "--no-start", "--no-build", "--pull", "never")
+		with, args := original(spec, nil, append([]string{"up", "--no-start", "--no-build", "--pull", "never"}, flags...)...)
 		return with.Tail(ctx, "docker", args...)
 	})
 	return err
