@@ -108,7 +108,7 @@ func TestAutoData(t *testing.T) {
 		s.Holder("mosquitto", first, standby)
 	})
 	s.step("another folder does not overwrite the accepted one", func() {
-		standby.Says("mkdir /srv/other && head -c 50000 /dev/urandom >/srv/other/new && edgeraft service add mosquitto --data= --accept /opt/queue")
+		standby.Says("mkdir /srv/other && head -c 50000 /dev/urandom >/srv/other/new && edgeraft service add mosquitto --data= --accept /opt/queue --accept /var/lib/mosquitto")
 		standby.Says("edgeraft service add mosquitto --data /srv/other")
 		first.Soon("edgeraft status --json; true", "other folders than this device has accepted")
 		first.Says("test ! -e /opt/queue/new && cat /opt/queue/note", "kept")

@@ -225,10 +225,10 @@ func (d Decision) Lost(since time.Time) bool {
 	return d.mayLose() && (!d.Changed.IsZero() || d.Kind == Layer)
 }
 
-// AtRisk is Lost before the service runs, when a volume or a StateDirectory= may still be empty.
+// AtRisk is Lost for a new definition. An empty place counts too, because a program may have its data only in memory until
+// it stops, as Redis has.
 func (d Decision) AtRisk() bool {
-	declared := d.Files == 0 && d.Clues&(Mounted|State) != 0
-	return !d.isSettings() && (d.Lost(time.Time{}) || (d.mayLose() && declared))
+	return !d.isSettings() && (d.Lost(time.Time{}) || (d.mayLose() && d.Files == 0))
 }
 
 // isSettings reports whether the place is a single file whose name is that of configuration. JSON often has data.

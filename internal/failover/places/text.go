@@ -49,8 +49,6 @@ func (d Decision) Text(chosen bool) string {
 		return fmt.Sprintf("%s: %s is replicated.", d.Part, d.Label())
 	case d.Verdict == Follows:
 		return fmt.Sprintf("%s: %s stays behind, as part of a folder that is named here, too.", d.Part, d.Label())
-	case d.Verdict == Take && !d.Proven():
-		return fmt.Sprintf("%s: %s stays behind at a failover, and has no file yet. If it gets data, add: %s", d.Part, d.Label(), dataFlag(d.Place))
 	case d.Verdict == Unknown:
 		return fmt.Sprintf("%s: edgeraft cannot tell where it keeps data, because %s.", d.Part, d.Why)
 	case d.Verdict == Take, d.Verdict == Ask:
@@ -61,7 +59,10 @@ func (d Decision) Text(chosen bool) string {
 
 // LossText says that the place stays behind, without the option that copies it.
 func (d Decision) LossText() string {
-	if d.Verdict == Take {
+	switch {
+	case d.Verdict == Take && !d.Proven():
+		return fmt.Sprintf("%s: %s stays behind at a failover. It has no file yet, but the program may save there when it stops.", d.Part, d.Label())
+	case d.Verdict == Take:
 		return fmt.Sprintf("%s: the data in %s stays behind at a failover.", d.Part, d.Label())
 	}
 	return fmt.Sprintf("%s: %s stays behind, because %s", d.Part, d.Label(), sentence(d.Why))

@@ -11,7 +11,7 @@ func TestDailyEditsDoNotPileUp(t *testing.T) {
 	a.edit("settings")
 	a.repair("settings")
 	for day := range 40 {
-		check(t, os.WriteFile(a.folders.Abs("0/updated/file"), blockOf(byte(day + 1)), 0o644))
+		check(t, os.WriteFile(a.folders.Abs("0/updated/file"), blockOf(byte(day+1)), 0o644))
 		a.repair("updated")
 	}
 	kept := 0
