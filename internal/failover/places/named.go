@@ -29,6 +29,9 @@ func (s *search) addNamed() {
 		if fspath.Within(p, "/etc") || hasSuffix(p, settingSuffixes) {
 			settings = append(settings, p)
 		}
+		if hasSuffix(p, scriptSuffixes) && !fspath.Within(p, "/usr/share") && !fspath.Within(p, "/usr/lib") {
+			s.readScript(p)
+		}
 	}
 	for _, p := range slices.Concat(s.list("/etc"), s.list("/etc/default")) {
 		if s.alike(p) {
@@ -50,6 +53,18 @@ func (s *search) addNamed() {
 		}
 	}
 	s.readSettings(settings)
+}
+
+// readScript finds the data of a person's script, which seldom keeps a file open.
+func (s *search) readScript(script string) {
+	for _, p := range conffile.NamedPaths(s.text(script)) {
+		p = s.resolve(p)
+		if s.kind(p) != File {
+			s.addIfFolder(p)
+		} else if info := s.stat(p); info != nil && info.Mode()&0o111 == 0 && s.mayBeOutput(p, info) && !fspath.WithinAny(p, softwareTrees...) {
+			s.add(s.folderOf(p), Named)
+		}
+	}
 }
 
 func (s *search) readSettings(tops []string) {
