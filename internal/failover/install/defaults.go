@@ -15,7 +15,12 @@ func (d *draft) isNew() bool { return d.defined == nil && d.previous == nil }
 // chooseFreeze makes --freeze the default of a new service with data, because a program may need longer to save
 // than the end of a lease allows.
 func (d *draft) chooseFreeze(ctx context.Context, root failover.Root, surveys []failover.Survey) {
-	if !d.isNew() || d.namesFreeze || d.Spec.Fast || len(d.Spec.Data) == 0 {
+	decided := d.namesFreeze || d.Spec.Freeze || d.Spec.Fast
+	if decided || len(d.Spec.Data) == 0 || len(d.definedData().Data) > 0 {
+		return
+	}
+	if !d.isNew() {
+		d.note("a network outage still stops the service. To pause it instead, add: --freeze")
 		return
 	}
 	d.observe(ctx, surveys)

@@ -51,6 +51,7 @@ func TestFreezeIsTheDefaultWithoutHardware(t *testing.T) {
 		"no data":             {func(d *draft, _ *failover.Survey) { d.Spec.Data = nil }, root, false, ""},
 		"--freeze=false":      {func(d *draft, _ *failover.Survey) { d.namesFreeze = true }, root, false, ""},
 		"a stored definition": {func(d *draft, _ *failover.Survey) { d.defined = &d.Spec }, root, false, ""},
+		"its first folder":    {func(d *draft, _ *failover.Survey) { d.defined = new(service.Spec) }, root, false, "add: --freeze"},
 		"a named stick":       {func(_ *draft, s *failover.Survey) { s.Devices = []string{"/dev/ttyUSB0"} }, root, false, "/dev/ttyUSB0"},
 		"an open device":      {func(d *draft, _ *failover.Survey) { d.observed[0].Hardware = []string{"/dev/gpiochip0"} }, root, false, "/dev/gpiochip0"},
 		"privileged":          {func(_ *draft, s *failover.Survey) { s.Privileged = true }, root, false, "privileged"},

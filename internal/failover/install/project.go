@@ -111,7 +111,7 @@ func (d *draft) weigh(changes compose.Changes) error {
 		return fmt.Errorf("%s. If it is to stay on this device without failover, add: --accept %s", outsiders[0].Text, format.Word(outsiders[0].Subject))
 	}
 	if len(changes.Unknown) > 0 {
-		return fmt.Errorf("the containers are not what %s describes: %s. Write the variables of your shell into .env. If the files are right, first type: %s",
+		return fmt.Errorf("the containers are not what %s describes: %s. Write the variables of your shell into .env. If the files are right, copy the data of each changed volume to its new place, and first type: %s",
 			d.Spec.Compose, changes.Unknown.Summary(), cure)
 	}
 	if name, ok := d.firstUnaccepted(changes.Outdated); ok {

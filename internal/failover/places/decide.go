@@ -101,11 +101,13 @@ func judge(p Place, moving []string) (Verdict, string) {
 	case p.Path != "" && fspath.WithinAny(p.Path, moving...):
 		return Follows, ""
 	case p.Kind == Layer:
-		return Strands, "it lies in the container. Give its folder a volume in the Compose file"
+		return Strands, "it lies in the container. Copy its folder out with `docker cp`, and mount the copy in the Compose file"
 	case p.ReadOnly:
 		return Stays, "it is mounted read-only"
+	case p.Anonymous && p.Path == "":
+		return Strands, "its volume has another name on each device. Mount a folder or a named volume in its place"
 	case p.Anonymous:
-		return Strands, "its volume has another name on each device. Give this volume a name in the Compose file"
+		return Strands, "its volume has another name on each device. Stop the project, copy the volume with `cp -a " + format.Word(p.Path) + " FOLDER`, and mount that folder in its place"
 	case p.Path == "":
 		return Stays, "Docker mounts it from elsewhere"
 	case p.Mount.Network():
@@ -188,7 +190,7 @@ func judgeFolder(p Place, moving []string) (Verdict, string) {
 	case p.Kind == File && p.Clues&Mounted != 0:
 		return Strands, "it is a single file, and only folders are replicated. Mount a folder in its place, or add :ro if the program only reads it"
 	case p.Kind == File:
-		return Strands, "it is a single file, and only folders are replicated"
+		return Strands, "it is a single file, and only folders are replicated. Move it into a folder, and name that with --data"
 	case p.Inner != "":
 		return Strands, "another file system is mounted at " + p.Inner + ". Name the folders beside that with --data"
 	case p.Lure != "":

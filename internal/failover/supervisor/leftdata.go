@@ -63,22 +63,28 @@ func (l *leftData) replace(spec service.Spec, lost []places.Decision) {
 	}
 }
 
-// warnings names the first place that is neither copied nor accepted. A report has room for few warnings.
+// warnings has one warning for all places that are neither copied nor accepted, because a report has room for few.
 // While the service runs elsewhere, formerHolder returns the name of this device. Otherwise it is nil.
 func (l *leftData) warnings(spec service.Spec, formerHolder func() string) []api.ServiceWarning {
-	i := slices.IndexFunc(l.places, func(p leftPlace) bool {
-		return !service.Meant(spec, p.Label) && !fspath.WithinAny(p.Label, spec.Data...)
+	left := slices.DeleteFunc(slices.Clone(l.places), func(p leftPlace) bool {
+		return service.Meant(spec, p.Label) || fspath.WithinAny(p.Label, spec.Data...)
 	})
-	if i < 0 {
+	if len(left) == 0 {
 		return nil
 	}
-	p := l.places[i]
-	w := api.ServiceWarning{Cause: api.CauseStaysBehind, Subject: p.Label, Text: fmt.Sprintf("data in %s stays behind at a failover", p.Label)}
+	p := left[0]
+	where := p.Label
+	if len(left) > 1 {
+		where += fmt.Sprintf(" and %d more", len(left)-1)
+	}
+	w := api.ServiceWarning{Cause: api.CauseStaysBehind, Subject: p.Label, Text: fmt.Sprintf("data in %s stays behind at a failover", where)}
 	switch {
 	case formerHolder != nil:
-		w.Text = fmt.Sprintf("data in %s has stayed on this device, and the service runs without it", p.Label)
+		w.Text = fmt.Sprintf("data in %s has stayed on this device, and the service runs without it", where)
 		w.Next = format.Command("sudo edgeraft service move %s %s   or, if that is meant: sudo edgeraft service add %[1]s --accept %[3]s",
 			spec.Name, formerHolder(), p.Label)
+	case len(left) > 1:
+		w.Next = format.Command("sudo edgeraft service add %s --dry-run   to see each place and its cure", spec.Name)
 	case p.Why != "":
 		w.Text += "; " + p.Why
 		w.Next = format.Command("sudo edgeraft service add %s --accept %s   if that is meant", spec.Name, p.Label)

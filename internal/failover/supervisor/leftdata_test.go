@@ -16,7 +16,8 @@ var lostPlaces = []places.Decision{
 
 func TestWarningOfLeftData(t *testing.T) {
 	for meant, want := range map[string]string{
-		"/srv/ab":        "--data /srv/a   or, if that is meant: --accept /srv/a",
+		"/srv/ab":        "/srv/a and 1 more stays behind at a failover sudo edgeraft service add hub --dry-run",
+		"/app":           "--data /srv/a   or, if that is meant: --accept /srv/a",
 		"/srv":           "its volume has no name sudo edgeraft service add hub --accept /app/db",
 		"/srv/a/db /app": "[]",
 	} {
@@ -37,7 +38,7 @@ func TestWarningOfLeftDataOutlastsAFailover(t *testing.T) {
 
 	rebooted := loadLeftData(path)
 	name := func() string { return "attic" }
-	if got := fmt.Sprint(rebooted.warnings(spec, name)); !strings.Contains(got, "/srv/a has stayed") || !strings.Contains(got, "service move hub attic") {
+	if got := fmt.Sprint(rebooted.warnings(spec, name)); !strings.Contains(got, "/srv/a and 1 more has stayed") || !strings.Contains(got, "service move hub attic") {
 		t.Errorf("after the failover: %s", got)
 	}
 	spec.Data = []string{"/srv/a"}
