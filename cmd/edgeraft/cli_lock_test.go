@@ -18,7 +18,11 @@ func TestOnceWithoutTheCommand(t *testing.T) {
 
 func TestLockRefusesToStartAContainer(t *testing.T) {
 	a := serveFake(t, "", func(http.ResponseWriter, *http.Request) {})
-	for _, line := range [][]string{{"docker", "run", "--rm", "zigbee"}, {"sh", "-c", "cd /srv && docker compose up"}} {
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("start", []byte("#!/bin/sh\ndocker run zigbee\n"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	for _, line := range [][]string{{"./start"}, {"sh", "start"}, {"docker", "run", "--rm", "zigbee"}, {"sh", "-c", "cd /srv && docker compose up"}} {
 		got := runLine(t, "", append([]string{"lock", "--socket=" + a.socket, "--try", "zigbee", "--"}, line...)...)
 		if got.code != 2 || !strings.Contains(got.stderr, "--compose FILE") || len(a.seen()) > 0 {
 			t.Errorf("%q: %+v; the agent got %q", line, got, a.seen())

@@ -3,6 +3,8 @@ package systemd
 import (
 	"bytes"
 	"errors"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -66,6 +68,20 @@ func checkContainers(c execCommand) error {
 
 // StartsContainers reports whether a command line makes a daemon start containers.
 func StartsContainers(line string) bool { return docker().MatchString(line) }
+
+// CommandStartsContainers is StartsContainers for a person's command, and for the scripts that it names.
+func CommandStartsContainers(args []string) bool {
+	command := execCommand{Args: slices.Clone(args)}
+	if found, err := exec.LookPath(args[0]); err == nil {
+		command.Path, _ = filepath.Abs(found) // without a working directory, no relative path works
+	}
+	for i, arg := range args {
+		if info, err := os.Stat(arg); err == nil && info.Mode().IsRegular() {
+			command.Args[i], _ = filepath.Abs(arg)
+		}
+	}
+	return slices.ContainsFunc(command.lines(), StartsContainers)
+}
 
 // ComposeStarter returns an enabled unit below a root folder that starts the Compose project in a folder, or "".
 func ComposeStarter(root failover.Root, dir string) string {
