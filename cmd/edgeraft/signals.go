@@ -26,3 +26,6 @@ func outliveRepeatedSIGINT() {
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGINT)
 	}
 }
+
+// outliveTerminal lets a change of the device come to its end after `| head`, or when an SSH session breaks.
+func outliveTerminal() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE, syscall.SIGHUP) }
