@@ -12,6 +12,7 @@ import (
 func withData(p systemd.Stock, folder string) systemd.Stock {
 	p.Options += " --data " + folder
 	p.Note = "runs here"
+	p.Left = ""
 	return p
 }
 

@@ -95,6 +95,7 @@ func services(t *testing.T, all []*Machine) {
 	}
 	for _, m := range Without(all, second) {
 		m.asPi("sudo edgeraft service remove coordinator")
+		m.must("systemctl", "enable", "coordinator") // as the removal says, to undo it
 		if after := m.unitFiles(); after != before[m] {
 			t.Errorf("on %s there was\n%s\nand after the removal\n%s", m.Name(), before[m], after)
 		}
