@@ -22,11 +22,8 @@ func (inv *invocation) agentFolders() (paths []string, err error) {
 	return paths, nil
 }
 
-// agree asks a question on a terminal. Without one, the answer is no.
+// agree asks a question on a terminal.
 func (inv *invocation) agree(ctx context.Context, question string) (bool, error) {
-	if !isTerminal(inv.stdin) {
-		return false, nil
-	}
 	answer, err := inv.prompt(ctx, question+` Type "yes" to copy it, anything else to leave it out: `)
 	return answer == "yes", err
 }
