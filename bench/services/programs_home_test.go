@@ -132,11 +132,13 @@ func (s *programSite) shareHomeImage() {
 // ticks returns the recorded states of the clock, up to a Unix time.
 func (c *homeClient) ticks(until int64) (ticks []int64) {
 	for _, s := range c.history(clockSensor) {
-		if tick, err := strconv.ParseInt(s.State, 10, 64); err == nil && tick <= until {
+		tick, err := strconv.ParseInt(s.State, 10, 64)
+		restored := len(ticks) > 0 && tick <= ticks[len(ticks)-1] // each start repeats the state of the last orderly stop
+		if err == nil && tick <= until && !restored {
 			ticks = append(ticks, tick)
 		}
 	}
-	return slices.Compact(ticks) // each start repeats a state
+	return ticks
 }
 
 // awaitTick waits until the automation has run at a Unix time or later, and returns that tick.
