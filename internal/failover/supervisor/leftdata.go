@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"slices"
+	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/failover/places"
@@ -24,6 +26,8 @@ type leftPlace struct {
 	Label string `json:"label"`
 	// Why is the reason why it cannot be copied, or "" if it can.
 	Why string `json:"why,omitempty"`
+	// OfUnit means that a later look may miss the place, because a unit does not declare its files as a container does.
+	OfUnit bool `json:"of_unit,omitempty"`
 }
 
 // leftData has the places that this device found when it last ran the service. It is kept on the card, because it
@@ -41,18 +45,25 @@ func loadLeftData(path string) leftData {
 	return l
 }
 
-// replace writes to the card only after a change.
-func (l *leftData) replace(spec service.Spec, lost []places.Decision) {
-	var found []leftPlace
+func (p leftPlace) settled(spec service.Spec) bool {
+	return service.Meant(spec, p.Label) || fspath.WithinAny(p.Label, spec.Data...)
+}
+
+// update keeps the place of a unit for as long as it exists. It writes to the card only after a change.
+func (l *leftData) update(spec service.Spec, lost []places.Decision) {
+	found := slices.DeleteFunc(slices.Clone(l.places), func(p leftPlace) bool {
+		_, err := os.Lstat(p.Label)
+		return !p.OfUnit || err != nil || p.settled(spec)
+	})
 	for _, d := range lost {
-		if service.Meant(spec, d.Label()) || service.Meant(spec, d.Newest) || len(found) == maxLeftPlaces {
-			continue
-		}
-		place := leftPlace{Label: d.Label()}
+		place := leftPlace{Label: d.Label(), OfUnit: d.Target == ""}
 		if d.Verdict == places.Strands {
 			place.Why = d.Why
 		}
-		found = append(found, place)
+		known := slices.ContainsFunc(found, func(p leftPlace) bool { return p.Label == place.Label })
+		if !known && !place.settled(spec) && !service.Meant(spec, d.Newest) && len(found) < maxLeftPlaces {
+			found = append(found, place)
+		}
 	}
 	if slices.Equal(found, l.places) {
 		return
@@ -66,27 +77,24 @@ func (l *leftData) replace(spec service.Spec, lost []places.Decision) {
 // warnings has one warning for all places that are neither copied nor accepted, because a report has room for few.
 // While the service runs elsewhere, formerHolder returns the name of this device. Otherwise it is nil.
 func (l *leftData) warnings(spec service.Spec, formerHolder func() string) []api.ServiceWarning {
-	left := slices.DeleteFunc(slices.Clone(l.places), func(p leftPlace) bool {
-		return service.Meant(spec, p.Label) || fspath.WithinAny(p.Label, spec.Data...)
-	})
+	left := slices.DeleteFunc(slices.Clone(l.places), func(p leftPlace) bool { return p.settled(spec) })
 	if len(left) == 0 {
 		return nil
 	}
-	p := left[0]
-	where := p.Label
-	if len(left) > 1 {
-		where += fmt.Sprintf(" and %d more", len(left)-1)
+	var labels []string
+	for _, p := range left {
+		labels = append(labels, p.Label)
 	}
+	where := strings.Join(labels, ", ")
+	p := left[0] // `service add` names the options for the others
 	w := api.ServiceWarning{Cause: api.CauseStaysBehind, Subject: p.Label, Text: fmt.Sprintf("data in %s stays behind at a failover", where)}
 	switch {
 	case formerHolder != nil:
 		w.Text = fmt.Sprintf("data in %s has stayed on this device, and the service runs without it", where)
-		w.Next = format.Command("sudo edgeraft service move %s %s   or, if that is meant: sudo edgeraft service add %[1]s --accept %[3]s",
+		w.Next = format.Command("sudo edgeraft service move %s %s   and add --data there; or, if that is meant: sudo edgeraft service add %[1]s --accept %[3]s",
 			spec.Name, formerHolder(), p.Label)
-	case len(left) > 1:
-		w.Next = format.Command("sudo edgeraft service add %s --dry-run   to see each place and its cure", spec.Name)
 	case p.Why != "":
-		w.Text += "; " + p.Why
+		w.Text += "; " + p.Label + " does so because " + p.Why
 		w.Next = format.Command("sudo edgeraft service add %s --accept %s   if that is meant", spec.Name, p.Label)
 	default:
 		w.Next = format.Command("sudo edgeraft service add %s --data %s"+onStopAdvice(spec)+"   or, if that is meant: --accept %s", spec.Name, p.Label, p.Label)
