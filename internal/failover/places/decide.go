@@ -107,7 +107,7 @@ func judge(p Place, moving []string) (Verdict, string) {
 	case p.Anonymous && p.Path == "":
 		return Strands, "its volume has another name on each device. Mount a folder or a named volume in its place"
 	case p.Anonymous:
-		return Strands, "its volume has another name on each device. Stop the project, copy the volume with `cp -a " + format.Word(p.Path) + " FOLDER`, and mount that folder in its place"
+		return Strands, "its volume has another name on each device. Stop the project, copy the volume with `cp -aT " + format.Word(p.Path) + " FOLDER`, and mount that folder in its place"
 	case p.Path == "":
 		return Stays, "Docker mounts it from elsewhere"
 	case p.Mount.Network():
@@ -157,7 +157,7 @@ func judgeOfUnit(p Place) (Verdict, string) {
 		return ignore, ""
 	case p.Files == 0 && (p.Clues&(State|Owned|Named) == 0 || fspath.WithinAny(p.Path, softwareTrees...)):
 		return ignore, ""
-	case p.Code:
+	case p.Code || (p.Clues == Works && p.Kind == Folder && p.Changed.IsZero()): // nothing there is the program's work
 		return Stays, "it has the program's code. If the program also writes there, add: " + dataFlag(p)
 	case p.Clues == Packaged && !fspath.WithinAny(p.Path, softwareTrees...):
 		return Stays, "only its package points to it. If the program uses it, add: " + dataFlag(p)
@@ -188,7 +188,7 @@ func judgeFolder(p Place, moving []string) (Verdict, string) {
 	case p.Service != "":
 		return Stays, "it overlaps with a folder of the service " + p.Service + ", which may run on another device"
 	case p.Kind == File && p.Clues&Mounted != 0:
-		return Strands, "it is a single file, and only folders are replicated. Mount a folder in its place, or add :ro if the program only reads it"
+		return Strands, "it is a single file, and only folders are replicated. Move it into a folder, and mount that in its place, or add :ro if the program only reads it"
 	case p.Kind == File:
 		return Strands, "it is a single file, and only folders are replicated. Move it into a folder, and name that with --data"
 	case p.Inner != "":

@@ -62,7 +62,7 @@ func TestDecideOnePlace(t *testing.T) {
 		{"stays", "the service films", Place{Path: "/srv/downloads", Kind: Folder, Clues: Mounted, Service: "films"}},
 		{"stays", "read-only", Place{Path: "/srv/music", Kind: Folder, Clues: Mounted, ReadOnly: true}},
 		{"stays", "from elsewhere", Place{Target: "/nas", Clues: Mounted}},
-		{"strands", "cp -a /d/volumes/3f/_data", Place{Path: "/d/volumes/3f/_data", Target: "/data", Kind: Folder, Clues: Mounted, Anonymous: true}},
+		{"strands", "cp -aT /d/volumes/3f/_data", Place{Path: "/d/volumes/3f/_data", Target: "/data", Kind: Folder, Clues: Mounted, Anonymous: true}},
 		{"strands", "in the container", Place{Target: "/app/db", Kind: Layer, Clues: Open}},
 		{"strands", "/mnt/a/b", Place{Path: "/mnt/a", Kind: Folder, Clues: Mounted, Inner: "/mnt/a/b"}},
 	} {

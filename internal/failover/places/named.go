@@ -29,7 +29,8 @@ func (s *search) addNamed() {
 		if fspath.Within(p, "/etc") || hasSuffix(p, settingSuffixes) {
 			settings = append(settings, p)
 		}
-		if hasSuffix(p, scriptSuffixes) && !fspath.Within(p, "/usr/share") && !fspath.Within(p, "/usr/lib") {
+		packaged := fspath.WithinAny(p, softwareTrees...) && !fspath.Within(p, "/usr/local")
+		if info := s.stat(p); info != nil && !packaged && s.isScript(p, info) {
 			s.readScript(p)
 		}
 	}

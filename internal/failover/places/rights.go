@@ -103,6 +103,9 @@ func (l *look) mayBeOutput(file string, info fs.FileInfo) bool {
 	if l.rights == nil {
 		return true
 	}
-	script := hasSuffix(file, scriptSuffixes) || (info.Mode()&0o100 != 0 && path.Ext(file) == "" && strings.HasPrefix(l.text(file), "#!"))
-	return !script && l.allows(file, info, mayWrite)
+	return !l.isScript(file, info) && l.allows(file, info, mayWrite)
+}
+
+func (l *look) isScript(file string, info fs.FileInfo) bool {
+	return hasSuffix(file, scriptSuffixes) || (info.Mode()&0o100 != 0 && path.Ext(file) == "" && strings.HasPrefix(l.text(file), "#!"))
 }

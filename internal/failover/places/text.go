@@ -61,7 +61,7 @@ func (d Decision) Text(chosen bool) string {
 func (d Decision) LossText() string {
 	switch {
 	case d.Verdict == Take && !d.Proven():
-		return fmt.Sprintf("%s: %s stays behind at a failover. It has no file yet, but the program may save there when it stops.", d.Part, d.Label())
+		return fmt.Sprintf("%s: %s stays behind at a failover. It has no data yet, but the program may save there when it stops.", d.Part, d.Label())
 	case d.Verdict == Take:
 		return fmt.Sprintf("%s: the data in %s stays behind at a failover.", d.Part, d.Label())
 	}
