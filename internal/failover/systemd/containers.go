@@ -69,8 +69,8 @@ func checkContainers(c execCommand) error {
 // StartsContainers reports whether a command line makes a daemon start containers.
 func StartsContainers(line string) bool { return docker().MatchString(line) }
 
-// CommandStartsContainers is StartsContainers for a person's command, and for the scripts that it names.
-func CommandStartsContainers(args []string) bool {
+// ContainerStart returns the line of a person's command, or of a script that it names, that starts containers, or "".
+func ContainerStart(args []string) string {
 	command := execCommand{Args: slices.Clone(args)}
 	if found, err := exec.LookPath(args[0]); err == nil {
 		command.Path, _ = filepath.Abs(found) // without a working directory, no relative path works
@@ -80,7 +80,12 @@ func CommandStartsContainers(args []string) bool {
 			command.Args[i], _ = filepath.Abs(arg)
 		}
 	}
-	return slices.ContainsFunc(command.lines(), StartsContainers)
+	for _, line := range command.lines() {
+		if StartsContainers(line) {
+			return strings.TrimSpace(line)
+		}
+	}
+	return ""
 }
 
 // ComposeStarter returns an enabled unit below a root folder that starts the Compose project in a folder, or "".
