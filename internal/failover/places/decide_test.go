@@ -21,7 +21,7 @@ func summary(all []Decision, without string) string {
 }
 
 func TestDecideOnePlace(t *testing.T) {
-	some := Content{Files: 1, Bytes: 100}
+	some := Content{Changed: time.Unix(1, 0), Files: 1, Bytes: 100}
 	for _, c := range []struct {
 		want, text string
 		place      Place
