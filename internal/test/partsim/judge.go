@@ -265,7 +265,7 @@ func (j *judge) started(d *device, s *slot, i image, by actor) {
 		return
 	}
 	delete(j.owed, s.Name)
-	upgrade := by == person && i.version > j.floor[s.Name]
+	upgrade := by == person && i.version > max(j.floor[s.Name], 1) // the first version is none, even if the part has no floor yet
 	if upgrade && !s.Job {
 		j.passed = j.jobDone
 	}
