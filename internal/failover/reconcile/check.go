@@ -20,8 +20,8 @@ func (d *decision) tendCheck() {
 	r := &d.mem.run
 	for _, p := range d.parts {
 		// A part that has started less than checkEvery ago may have started after the check that has passed.
-		if rs := &p.note.restarts; d.ServiceHealthy && d.Now-rs.since >= checkEvery {
-			rs.checkPassed = true
+		if d.ServiceHealthy && d.Now-p.note.restarts.since >= checkEvery {
+			p.note.CheckPassed = true
 		}
 	}
 	// While a person is at work, a failing check must not move the service (rule 2).
@@ -46,7 +46,7 @@ func (d *decision) noteCheck(err error) {
 	if err == nil {
 		r.failedChecks = 0
 		for _, p := range d.parts {
-			p.note.restarts.checkPassed = true
+			p.note.CheckPassed = true
 		}
 		return
 	}
@@ -59,7 +59,6 @@ func (d *decision) noteCheck(err error) {
 // excusesCheck reports whether the check may be failing only because this part, which works, has not finished its
 // start. A part that restarts together with a broken part is no excuse, because it would never finish its start.
 func (d *decision) excusesCheck(p *part) bool {
-	rs := p.note.restarts
 	takesAlong := func(other *part) bool { return broken(other) && slices.Contains(other.RestartsAlong, p.Name) }
 	switch {
 	case !d.works(p), d.anyPart(takesAlong):
@@ -67,5 +66,5 @@ func (d *decision) excusesCheck(p *part) bool {
 	case p.Work == Awaited, !p.State.Active():
 		return true
 	}
-	return !rs.checkPassed && d.inGrace(p)
+	return !p.note.CheckPassed && d.inGrace(p)
 }

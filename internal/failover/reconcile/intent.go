@@ -139,6 +139,7 @@ func (d *decision) noteStart(p *part) {
 	if !n.OwnStart && !d.pulledIn(p) {
 		d.noteStartByHand(p)
 	}
+	n.CheckPassed = false
 	n.restarts.begin(d.Now)
 }
 

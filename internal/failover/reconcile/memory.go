@@ -151,6 +151,9 @@ type LastStart struct {
 	// StopHeard means that a person has stopped the part while it was Live and its State was Unknown. The next call
 	// that sees the State clears it.
 	StopHeard bool `json:"stop_heard,omitempty"`
+	// CheckPassed means that --check has passed since the part's last start. It outlasts the supervisor, because the
+	// check may never pass again, and a person's container has no limit for its start.
+	CheckPassed bool `json:"checked,omitempty"`
 	// Early means that a person has made or started the container outside of a run (rule 6). It is cleared when a run
 	// begins, or when the container is confined.
 	Early bool `json:"early,omitempty"`

@@ -56,8 +56,6 @@ type restartState struct {
 	byHand bool
 	// restarted means that edgeraft's last action for the part was a Restart.
 	restarted bool
-	// checkPassed means that --check has passed since the part's last start.
-	checkPassed bool
 	// idle means that the part was Idle when it was last up.
 	idle bool
 	// since is the time of the part's last start, or of the stop that has given it a hold.
@@ -95,7 +93,6 @@ type refusal struct {
 
 func (rs *restartState) begin(now time.Duration) {
 	rs.started = true
-	rs.checkPassed = false
 	rs.since = now
 	rs.upSince = 0
 	rs.restartAt = 0
