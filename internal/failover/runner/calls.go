@@ -78,9 +78,11 @@ func (o Options) inCluster(ctx context.Context) api.Service {
 
 // preference returns an error if the preferred device is not exactly one member.
 func (o Options) preference(ctx context.Context) (lease.Preference, error) {
-	// A person who has stopped a part on the holder may be in the middle of a restore.
-	if returns := o.Returns != nil && o.Returns(); returns && !service.AwaitsPerson(o.inCluster(ctx)) {
-		return lease.Here, nil
+	if o.Returns != nil && o.Returns() {
+		status, _ := o.Agent.Status(ctx) // the call for the lock reports an agent that is away
+		if found, _ := service.Find(status.Services, o.Name); service.MayTakeBack(found, status.Node.ID) {
+			return lease.Here, nil
+		}
 	}
 	if o.Prefer == "" {
 		return lease.Anywhere, nil

@@ -6,9 +6,11 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/failover"
 	"github.com/edgeraft/edgeraft/internal/failover/lease"
 	"github.com/edgeraft/edgeraft/internal/failover/reconcile"
+	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 // This file has the orderly reboot, and the judge's view of the way home.
@@ -48,12 +50,24 @@ func (s *supervisor) noteArrival() {
 }
 
 func (s *supervisor) preference() lease.Preference {
-	holder := s.w.home.super
-	waits := holder != nil && holder.plan.Status.AwaitsPerson
-	if failover.Returns(s.w.cluster.way, s.id()) && !waits {
+	if failover.Returns(s.w.cluster.way, s.id()) && service.MayTakeBack(s.w.status(), s.id()) {
 		return lease.Here
 	}
 	return lease.Anywhere
+}
+
+// status has what a device asks its agent before it takes the service back.
+func (w *world) status() api.Service {
+	found := api.Service{Spec: &w.cluster.way, Device: w.home.id()}
+	if w.home.super != nil && w.home.super.plan.Status.AwaitsPerson {
+		found.Cause = api.CauseAwaitsPerson
+	}
+	for _, d := range w.devices {
+		if d != w.home && d.super != nil {
+			found.Standbys = append(found.Standbys, api.Standby{Device: d.id(), Ready: d.super.unfit() == nil, Failed: d.super.reported == api.ServiceFailing})
+		}
+	}
+	return found
 }
 
 // awaitsReturn reports whether only time keeps the service from coming back to this device.
