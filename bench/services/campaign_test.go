@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -96,7 +97,7 @@ func BenchmarkFaults(b *testing.B) {
 		all[1].Note = "has chosen"
 	}
 	defer recordAlarms(s)()
-	s.AddStock(all, "--ttl 6s "+*faultMode)
+	s.AddStock(all, "--ttl 6s "+cmp.Or(*faultMode, "--freeze=false"))
 	defer s.ForbidOverlaps(systemd.ProcessNames(all)...)()
 	random := rand.New(rand.NewPCG(*faultSeed, 0))
 	names := slices.Sorted(maps.Keys(faults))
