@@ -96,18 +96,21 @@ func whyUnknown(part Part) string {
 	return "it does not run here, and has no folder of its own with files"
 }
 
+// copyOut takes the whole folder, because a database keeps its last changes beside its file.
+const copyOut = "To keep it, stop the project, copy its whole folder out with `docker compose cp`, mount the copy, and type `docker compose up -d`"
+
 func judge(p Place, moving []string) (Verdict, string) {
 	switch {
 	case p.Path != "" && fspath.WithinAny(p.Path, moving...):
 		return Follows, ""
 	case p.Kind == Layer:
-		return Strands, "it lies in the container. Copy its folder out with `docker cp`, and mount the copy in the Compose file"
+		return Strands, "it lies in the container. " + copyOut
 	case p.ReadOnly:
 		return Stays, "it is mounted read-only"
 	case p.Anonymous && p.Path == "":
 		return Strands, "its volume has another name on each device. Mount a folder or a named volume in its place"
 	case p.Anonymous:
-		return Strands, "its volume has another name on each device. Stop the project, copy the volume with `cp -aT " + format.Word(p.Path) + " FOLDER`, and mount that folder in its place"
+		return Strands, "its volume has another name on each device. Stop the project, copy the volume with `cp -aT " + format.Word(p.Path) + " FOLDER`, mount that folder in its place, and type `docker compose up -d`"
 	case p.Path == "":
 		return Stays, "Docker mounts it from elsewhere"
 	case p.Mount.Network():
@@ -188,7 +191,7 @@ func judgeFolder(p Place, moving []string) (Verdict, string) {
 	case p.Service != "":
 		return Stays, "it overlaps with a folder of the service " + p.Service + ", which may run on another device"
 	case p.Kind == File && p.Clues&Mounted != 0:
-		return Strands, "it is a single file, and only folders are replicated. Move it into a folder, and mount that in its place, or add :ro if the program only reads it"
+		return Strands, "it is a single file, and only folders are replicated. Add :ro if the program only reads it. " + copyOut
 	case p.Kind == File:
 		return Strands, "it is a single file, and only folders are replicated. Move it into a folder, and name that with --data"
 	case p.Inner != "":

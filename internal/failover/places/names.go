@@ -28,7 +28,8 @@ var (
 	// commonUsers run many programs, so their folders tell nothing about one.
 	commonUsers = strings.Fields("root daemon nobody www-data")
 
-	transientNames    = strings.Fields("log logs cache caches tmp temp __pycache__ nohup.out lock lost+found .edgeraft")
+	// A folder named temp may well have temperatures.
+	transientNames    = strings.Fields("log logs cache caches tmp __pycache__ nohup.out lock lost+found .edgeraft")
 	transientSuffixes = strings.Fields(".log .pid .lock .lck .tmp .sock .swp _history .lesshst .viminfo")
 	mediaSuffixes     = strings.Fields(`.mkv .mp4 .m4v .avi .mov .webm .wmv .mpg .m2ts .mp3 .flac .m4a .m4b .ogg .opus .wav .aac
 		.jpg .jpeg .png .heic .webp .tif .tiff .dng .cr2 .cr3 .nef .arw`)
