@@ -70,14 +70,14 @@ func (s *Site) refusals() {
 	const traces = "find /etc/systemd/system /etc/edgeraft; edgeraft service status; systemctl show -p MainPID redis-server"
 	before := m.Says("systemctl start redis-server; " + traces)
 	for options, text := range map[string]string{
-		"nothing":                        "there is no service nothing",
-		"edgeraft":                       "belongs to edgeraft itself",
-		"shop":                           "--compose FILE",
-		"redis-server --ttl 1":           "election timeouts",
-		"redis-server --data /srv/none":  "there is no folder",
-		"redis-server --data /etc":       "overlaps",
-		"redis-server --check tcp://x":   "invalid URL",
-		"redis-server --ip 10.77.0.4/24": "another device has this address",
+		"nothing":  "there is no service nothing",
+		"edgeraft": "belongs to edgeraft itself",
+		"shop":     "--compose FILE",
+		"redis-server --ttl 1 --data /var/lib/redis": "election timeouts",
+		"redis-server --data /srv/none":              "there is no folder",
+		"redis-server --data /etc":                   "overlaps",
+		"redis-server --check tcp://x":               "invalid URL",
+		"redis-server --ip 10.77.0.4/24":             "another device has this address",
 	} {
 		m.refuses("edgeraft service add "+options, text)
 	}
