@@ -49,7 +49,7 @@ func TestBridgeOutlivesItsDevice(t *testing.T) {
 			t.Fatalf("the flow answers %q with %s, want 400", bad, code)
 		}
 	}
-	b.ask("propose", "before", "")
+	b.ask("propose", "before", "1") // without a key, the next bridge may repeat it
 
 	// The first command is committed, and cannot reach the broker.
 	rest := b.Others(first)
