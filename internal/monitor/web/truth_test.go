@@ -72,8 +72,10 @@ func TestPageMarksWhatItCannotConfirm(t *testing.T) {
 	// The clock jumps as it does for a phone that wakes up.
 	mustHold(t, p, noneOld, `heard -= 60000, soon(), /^Waiting for kitchen/.test($('say').innerText) && `+allOld("services"))
 
-	network.failing.Store("/v1/view", true)
 	source.set(badNight())
+	p.Await(testTimeout, "camera-0")
+	network.failing.Store("/v1/view", true)
+	server.CloseClientConnections() // a request may be waiting already
 	p.Await(testTimeout, "No answer from kitchen.")
 	mustHold(t, p, `$('earlier').click(), /^No answer/.test($('say').innerText)`, allOld("services"), allOld("devices"), allOld("queues"), allOld("keys"))
 }
